@@ -16,7 +16,7 @@ linters:
     errcheck:
       exclude-functions:
         # Returns the command's result code, which is not a failure of the call.
-        - (*github.com/parleychat/parley/verify.Model).Apply
+        - (*github.com/parleychat/parley/internal/verify.Model).Apply
         # Iterators that a loop without variables drains.
         - (*github.com/parleychat/parley/engine.Engine).Read
         - (*github.com/parleychat/parley/tiering/segment.Reader).All
@@ -37,7 +37,7 @@ linters:
         linters: [errcheck]
         text: Close
       # Released archives and backup key files have X25519 keys, which must stay usable.
-      - path: ^(client/internal/archive|internal/cluster/backups/encrypted)/
+      - path: ^(client/internal/archive|internal/backup/encrypted)/
         linters: [staticcheck]
         text: "SA1019: filippo.io/age.*X25519"
 

@@ -83,7 +83,7 @@ generate: ## regenerate the Protobuf code
 	scripts/generate.sh
 
 docs: ## regenerate the CLI, configuration, metrics and OpenAPI references, and the server SDKs
-	$(GO) test ./cmd/parley ./node ./rest -run 'TestReferenceDocs|TestMetricsPage|Committed' -update
+	$(GO) test ./cmd/parley ./node ./internal/rest -run 'TestReferenceDocs|TestMetricsPage|Committed' -update
 	$(MAKE) --no-print-directory server-sdks
 
 site: ## build the manual as a site with search, into bin/site
@@ -156,7 +156,7 @@ bench-regions: build ## delivery times between three regions with an 80 ms round
 
 THRESHOLD ?= 5
 bench-compare: ## compare with commit REF; fails on a regression above THRESHOLD (5) percent
-	$(GO) run ./internal/benchrecord --compare $(or $(REF),$(error set REF to the commit to compare with)) --threshold $(THRESHOLD) \
+	$(GO) run ./bench/benchrecord --compare $(or $(REF),$(error set REF to the commit to compare with)) --threshold $(THRESHOLD) \
 		$(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(ONLY),--only $(ONLY))
 
 include scripts/suites.mk scripts/bench.mk

@@ -3,7 +3,7 @@ package bench
 import (
 	"unsafe"
 
-	"github.com/parleychat/parley/internal/prefetch"
+	"github.com/parleychat/parley/internal/base/prefetch"
 	"github.com/parleychat/parley/wire"
 )
 

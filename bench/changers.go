@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/bench/benchtls"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/benchtls"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/wire"
 )
 

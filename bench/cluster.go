@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	ports "github.com/parleychat/parley/internal/child"
+	ports "github.com/parleychat/parley/internal/base/child"
 )
 
 // baselineSingle is the baseline that a cluster is compared with: a standalone server.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/internal/slowlink"
+	"github.com/parleychat/parley/bench/slowlink"
 )
 
 // delayMax is the longest delay of a link or a log. With more, a server counts its peers or its disk as failed.

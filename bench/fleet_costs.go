@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	ports "github.com/parleychat/parley/internal/child"
+	ports "github.com/parleychat/parley/internal/base/child"
 )
 
 // FleetOptions describe a run of Fleet.

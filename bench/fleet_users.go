@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/bench/sockets"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/bench/sockets"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // roomID is the external ID of the room of ShapeRoom.

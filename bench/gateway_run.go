@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/bench/sockets"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // gatewayRun is one target under load, once.

@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/leak"
 )
 
 // TestMain fails when a test has left a goroutine of ours behind.

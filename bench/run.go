@@ -17,7 +17,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/schollz/progressbar/v3"
 
-	"github.com/parleychat/parley/internal/benchtls"
+	"github.com/parleychat/parley/bench/benchtls"
 )
 
 // RunOptions say which scenario is played, and where.

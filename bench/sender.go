@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // benchID is an id made of a number, the same in each run.

@@ -19,9 +19,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/parleychat/parley/auth"
-	ports "github.com/parleychat/parley/internal/child"
-	"github.com/parleychat/parley/internal/slowlink"
+	"github.com/parleychat/parley/bench/slowlink"
+	"github.com/parleychat/parley/internal/access/auth"
+	ports "github.com/parleychat/parley/internal/base/child"
 )
 
 // ServerOptions say which server to start.

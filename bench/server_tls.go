@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/parleychat/parley/internal/benchtls"
+	"github.com/parleychat/parley/bench/benchtls"
 )
 
 // certify gives the server a self-signed P-256 or RSA-2048 certificate, and returns the flags that use it.

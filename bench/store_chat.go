@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // chatStore is the engine with the rules of chat.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/offheap"
+	"github.com/parleychat/parley/internal/base/offheap"
 )
 
 // burstMean is how many messages people write in a row, on average: the number

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/offheap"
+	"github.com/parleychat/parley/internal/base/offheap"
 )
 
 // The text of the load looks like a chat's to whoever stores or compresses it:

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/parleychat/parley/internal/offheap"
+	"github.com/parleychat/parley/internal/base/offheap"
 )
 
 // memoryTime is how long the processor waits for a line of memory that none of its

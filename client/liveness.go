@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // simulated is a client on a simulated network.

@@ -3,7 +3,7 @@ package client
 import (
 	"testing"
 
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/leak"
 )
 
 // TestMain fails when a test has left a goroutine of ours behind.

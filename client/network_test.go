@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/wire"
 )
 

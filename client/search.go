@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/text/match"
+	"github.com/parleychat/parley/internal/base/text/match"
 )
 
 const (

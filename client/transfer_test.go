@@ -21,9 +21,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/internal/test/memnet"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/media"
 )
 
 // fileServer is a real media folder on a simulated network, and a client for one file.

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/wire"
 )
 

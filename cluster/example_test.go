@@ -8,10 +8,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/presence"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/leader/presence"
 	"github.com/parleychat/parley/wire"
 )
 

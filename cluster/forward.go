@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // ForwardFile copies a file that a user can download from source to target, as if they had uploaded

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/wire"
 )
 

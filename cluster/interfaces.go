@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/events/hook"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/leader/hook"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/wire"
 )
 

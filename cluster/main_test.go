@@ -14,14 +14,14 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/leak"
-	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
+	"github.com/parleychat/parley/internal/leader/presence"
+	"github.com/parleychat/parley/internal/routing/runs"
+	"github.com/parleychat/parley/internal/test/leak"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/presence"
 	"github.com/parleychat/parley/wire"
 )
 

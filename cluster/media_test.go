@@ -13,9 +13,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/internal/test/strict"
-	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/wire"
 )
 

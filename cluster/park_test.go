@@ -10,10 +10,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
-	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/values"
+	"github.com/parleychat/parley/internal/test/shardtest"
 	"github.com/parleychat/parley/wire"
 )
 

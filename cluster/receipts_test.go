@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/wire"
 )
 

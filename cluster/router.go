@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader"
+	"github.com/parleychat/parley/internal/leader/livekit"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/livekit"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"

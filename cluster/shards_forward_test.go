@@ -16,11 +16,11 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
-	"github.com/parleychat/parley/internal/events/hook"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/events/webhook"
+	"github.com/parleychat/parley/internal/leader/hook"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/test/shardtest"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/access/tokenid"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/people"
-	"github.com/parleychat/parley/internal/mlswire/mlstest"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/test/mlstest"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"time"
 
-	"github.com/parleychat/parley/internal/events/hook"
+	"github.com/parleychat/parley/internal/leader/hook"
 )
 
 // Stats tells what a router has done, and how near its limits are.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Suspend suspends a user and closes their sessions, or reinstates them; see chat.Admin.Suspend.

@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // Due is a line of the agenda: a conversation that is to be looked at, and from when on.

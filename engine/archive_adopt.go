@@ -7,8 +7,8 @@ import (
 	"math"
 	"os"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/tiering/segment"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 	"github.com/parleychat/parley/tiering/segment"
 )
 

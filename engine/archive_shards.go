@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // All shards of a cluster share one archive. The name of an object says which shard uploaded it,

@@ -50,7 +50,7 @@ type Batch struct {
 
 	// Asked is when the commands came to whoever appends them, as time since the process
 	// began: where the time of Timing begins. Without it, it begins with Append. That clock
-	// is internal/timing's: outside this module leave it 0.
+	// is internal/base/timing's: outside this module leave it 0.
 	Asked time.Duration
 
 	// Grows says that the commands may make rows: it is refused when

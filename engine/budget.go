@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/store/budget"
 	"github.com/parleychat/parley/tiering/segment"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/store/budget"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/budget"
-	"github.com/parleychat/parley/internal/kv"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/pebblecheck"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/store/budget"
+	"github.com/parleychat/parley/internal/store/kv"
+	"github.com/parleychat/parley/internal/store/pebblecheck"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/parleychat/parley/internal/pebblecheck"
+	"github.com/parleychat/parley/internal/store/pebblecheck"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
 )

@@ -6,8 +6,8 @@ import (
 	"unsafe"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/invariant"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/invariant"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // Conversation is the place of a conversation's row in memory. It is valid while

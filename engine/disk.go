@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // lookAtRoom reads the free disk space. Sends are refused before it is gone, because Pebble ends the

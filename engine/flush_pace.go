@@ -4,8 +4,8 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/parleychat/parley/internal/budget"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/store/budget"
 )
 
 const (

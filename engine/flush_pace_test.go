@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/parleychat/parley/internal/budget"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/store/budget"
 )
 
 func TestFlushAdvancesEvenlyUnderCongestion(t *testing.T) {

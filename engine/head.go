@@ -10,7 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/prefetch"
+	"github.com/parleychat/parley/internal/base/prefetch"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/base/durable"
 )
 
 // The file INCARNATION, little-endian:

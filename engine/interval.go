@@ -3,7 +3,7 @@ package engine
 import (
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // A commit costs a sync and several wake-ups, on every replica and whatever its size. So a busy

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // The key of a list entry does not give its partition, which depends on the tenant. So in a

@@ -4,12 +4,12 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
 // rowBuffers have the size of an ordinary row block. Larger ones are left to the loaders.
-var rowBuffers = sync.Pool{New: func() any { return new([direct.Align]byte) }}
+var rowBuffers = sync.Pool{New: func() any { return new([directio.Align]byte) }}
 
 // loadCached loads a row that is in the page cache and not in memory, which saves two handovers to a loader. It reports
 // whether it has. The partition is locked, and may be unlocked meanwhile.
@@ -20,7 +20,7 @@ func (e *Engine) loadCached(p *partition, id *parley.ConversationID) bool {
 		return false
 	}
 	p.mu.Unlock()
-	buf := rowBuffers.Get().(*[direct.Align]byte)
+	buf := rowBuffers.Get().(*[directio.Align]byte)
 	defer rowBuffers.Put(buf)
 	image, set := e.segments.cachedRow(segment.Key{Partition: p.id, Conversation: *id}, buf[:])
 	found := image != nil && e.checkImage(image) == nil // a loader reports what is wrong

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/logend"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // errLogGone refuses a batch that no start would find in the log.

@@ -2,8 +2,8 @@ package engine
 
 import (
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/invariant"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/invariant"
+	"github.com/parleychat/parley/internal/base/mutant"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
 )

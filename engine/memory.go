@@ -4,7 +4,7 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/parleychat/parley/internal/offheap"
+	"github.com/parleychat/parley/internal/base/offheap"
 )
 
 // memory hands out pages for the rows of conversations. They stand outside the

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/store/budget"
 	"github.com/parleychat/parley/tiering/segment"
 )
 

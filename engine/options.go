@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/parleychat/parley/internal/budget"
-	"github.com/parleychat/parley/internal/cluster/clock"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/store/budget"
 	"github.com/parleychat/parley/tiering/object"
 )
 

@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/prefetch"
+	"github.com/parleychat/parley/internal/base/prefetch"
 )
 
 // A place, and then a row, that is in no cache costs a walk to memory each, and a

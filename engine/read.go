@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/prefetch"
+	"github.com/parleychat/parley/internal/base/prefetch"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
 )

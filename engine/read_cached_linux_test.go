@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/segment"
@@ -198,7 +198,7 @@ func TestCachedRowIsNotStale(t *testing.T) {
 	p := s.partitions[s.Partition(0, id)]
 	s.dropRows()
 	s.verifyAll()
-	image, set := s.segments.cachedRow(segment.Key{Partition: p.id, Conversation: id}, make([]byte, direct.Align))
+	image, set := s.segments.cachedRow(segment.Key{Partition: p.id, Conversation: id}, make([]byte, directio.Align))
 	if image == nil {
 		t.Skip("the temporary directory does not support RWF_NOWAIT")
 	}

@@ -8,7 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
 	"github.com/parleychat/parley/wal"
 )
 

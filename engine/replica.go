@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/oneshot"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/oneshot"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -8,9 +8,9 @@ import (
 	"hash/crc32"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/kv"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/store/kv"
 	"github.com/parleychat/parley/wal"
 )
 

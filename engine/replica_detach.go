@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // IsReplicated reports whether the store has the format of a replica, however it was opened.

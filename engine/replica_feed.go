@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/invariant"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/invariant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -3,8 +3,8 @@ package engine
 import (
 	"time"
 
-	"github.com/parleychat/parley/internal/oneshot"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/oneshot"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // collectMax is the longest that an entry collects commands while the previous one is being

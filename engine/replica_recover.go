@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // ErrNewerRules reports a store whose log needs rules that the machine does not have.

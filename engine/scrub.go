@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/internal/budget"
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/budget"
+	"github.com/parleychat/parley/internal/store/kv"
 	"github.com/parleychat/parley/tiering/segment"
 )
 

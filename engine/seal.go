@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // Messages are read less the older they are, and there are more of them each day. So a

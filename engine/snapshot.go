@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/pebblecheck"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/store/pebblecheck"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/kv"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // A split is a command of the log, and its entry ends the head. Every replica then

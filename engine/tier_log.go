@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // The leader of a replicated store logs its decisions on seals and the archive as Values, with

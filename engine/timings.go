@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -23,7 +23,7 @@ type Timing struct {
 }
 
 // Stages count how long messages spent on each part of their way, each message once. The
-// buckets are for this module: internal/timing knows their bounds. Count and Sum are for all.
+// buckets are for this module: internal/base/timing knows their bounds. Count and Sum are for all.
 type Stages struct {
 	Admission timing.Histogram // from Asked to Proposed: rules, rows that were read for it
 	Log       timing.Histogram // from there to Writing: the write before was under way

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/store/budget"
 )
 
 // upkeep is the periodic work of a store. It is driven by one tick a second: the node's if the store

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/store/kv"
 )
 
 // Values is a key-value table in a replicated store, for state that belongs to no partition.

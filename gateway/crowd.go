@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/internal/runs"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/routing/runs"
 	"github.com/parleychat/parley/wire"
 )
 

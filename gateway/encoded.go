@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/routing/runs"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/prefetch"
+	"github.com/parleychat/parley/internal/base/prefetch"
 )
 
 // Expect says that pushes for some users follow at once, for some dozens at most. It

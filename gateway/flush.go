@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/base/yield"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/shed"
+	"github.com/parleychat/parley/internal/routing/shed"
 	"github.com/parleychat/parley/wire"
 )
 

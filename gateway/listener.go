@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/parleychat/parley/internal/shed"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/routing/shed"
 )
 
 // ListenerOptions tune a Listener. The zero value is ready for production behind

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 )
 
 // certificates are those of a pair of files. Whoever asks for one looks whether

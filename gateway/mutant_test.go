@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )

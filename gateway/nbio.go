@@ -15,7 +15,7 @@ import (
 	"github.com/lesismal/nbio/mempool"
 	"golang.org/x/sys/unix"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // poller is nbio's epoll loop: one goroutine that reads the sockets of a lane and calls

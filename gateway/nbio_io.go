@@ -8,7 +8,7 @@ import (
 
 	"github.com/lesismal/nbio"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // readsPerEvent limits the reads of one socket before the next has its turn.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // refusalMemory is for how long a refused handshake makes the answer to a probe inconclusive.

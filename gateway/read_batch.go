@@ -4,7 +4,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/parleychat/parley/internal/prefetch"
+	"github.com/parleychat/parley/internal/base/prefetch"
 )
 
 // readBatch holds bytes that the poller has read from sockets and not handled yet. Handling many

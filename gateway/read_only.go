@@ -3,7 +3,7 @@ package gateway
 import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/readonly"
-	"github.com/parleychat/parley/internal/requests"
+	"github.com/parleychat/parley/internal/routing/requests"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/valyala/bytebufferpool"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/invariant"
+	"github.com/parleychat/parley/internal/base/invariant"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -1,7 +1,7 @@
 package gateway
 
 import (
-	"github.com/parleychat/parley/internal/shed"
+	"github.com/parleychat/parley/internal/routing/shed"
 	"github.com/parleychat/parley/wire"
 )
 

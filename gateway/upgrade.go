@@ -13,7 +13,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/tenantclaim"
 	"github.com/parleychat/parley/internal/access/tokenid"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/wire"
 )
 

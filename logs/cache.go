@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/offheap"
+	"github.com/parleychat/parley/internal/base/offheap"
 )
 
 const (

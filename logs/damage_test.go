@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 	"github.com/parleychat/parley/internal/test/filedamage"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wal"

@@ -7,9 +7,9 @@ import (
 	"syscall"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/kv"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/store/kv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"

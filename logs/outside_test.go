@@ -35,7 +35,7 @@ func TestAProgramInAnotherModule(t *testing.T) {
 		}
 		return string(out)
 	}
-	unwanted := regexp.MustCompile(`(?m)^.*(parley/(chat|gateway|wire|internal/rules)|redis|rueidis|kafka|franz-go).*$`)
+	unwanted := regexp.MustCompile(`(?m)^.*(parley/(chat|gateway|wire|internal/chat/rules)|redis|rueidis|kafka|franz-go).*$`)
 	if found := unwanted.FindAllString(run(dir, "go", "list", "-deps", "."), -1); found != nil {
 		t.Errorf("the program compiles %v", found)
 	}

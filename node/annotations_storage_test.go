@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )

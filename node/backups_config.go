@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/backup"
 )
 
 // BackupConfig has the settings for scheduled backups, log shipping and the restore of an empty server.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // blameBrokenBodies answers 400 or 408 where a gateway would answer 5xx because the client's body could not be read.

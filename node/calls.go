@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/parleychat/parley/internal/livekit"
+	"github.com/parleychat/parley/internal/leader/livekit"
 )
 
 // CallsConfig names the LiveKit server that carries voice and video calls. See docs/operate/calls.md.

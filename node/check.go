@@ -7,12 +7,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/text/textfile"
 )
 
 // Check reports the mistakes for which Open would refuse the configuration, as far as

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/clock"
-	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 const (

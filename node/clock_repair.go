@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 )
 

@@ -15,20 +15,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/base/text/wordlist"
+	"github.com/parleychat/parley/internal/base/tracing"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
-	"github.com/parleychat/parley/internal/livekit"
-	"github.com/parleychat/parley/internal/text/wordlist"
-	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/media"
-	"github.com/parleychat/parley/presence"
-	"github.com/parleychat/parley/rest"
-	"github.com/parleychat/parley/spans"
+	"github.com/parleychat/parley/internal/leader/livekit"
+	"github.com/parleychat/parley/internal/leader/presence"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // DefaultCommitInterval is a node's default for Config.Chat.Engine.CommitInterval. A negative value turns the interval off.
@@ -310,7 +310,7 @@ type Stats struct {
 	Auth    auth.Stats
 	REST    rest.Stats
 	Media   media.Stats
-	Spans   spans.Stats // zero without a collector
+	Spans   tracing.Stats // zero without a collector
 
 	Backups  backup.Notes
 	Schedule ScheduleStats

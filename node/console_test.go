@@ -10,9 +10,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/internal/cluster/overview"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/routing/overview"
 	"github.com/parleychat/parley/wire"
 )
 

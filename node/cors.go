@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // allowOrigins lets pages from the given origins call the REST API. It never allows

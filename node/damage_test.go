@@ -16,8 +16,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/internal/test/filedamage"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // dependency is an outside service, with its label in metrics and its name in text.

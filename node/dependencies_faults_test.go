@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/redistest"
-	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/kafkatest"
+	"github.com/parleychat/parley/internal/test/redistest"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/media/userfile"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/userfile"
 	"github.com/parleychat/parley/wire"
 )
 

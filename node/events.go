@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/events"
 )
 

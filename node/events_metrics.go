@@ -4,10 +4,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parleychat/parley/internal/events"
-	"github.com/parleychat/parley/internal/events/hook"
 	"github.com/parleychat/parley/internal/events/kafka"
 	"github.com/parleychat/parley/internal/events/notify"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/leader/hook"
 )
 
 // eventStats are those of the outbox, the notification planner and the hook.

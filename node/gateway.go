@@ -18,17 +18,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/base/memory"
+	"github.com/parleychat/parley/internal/base/yield"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/rotation"
-	"github.com/parleychat/parley/internal/cluster/route"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/handover"
-	"github.com/parleychat/parley/internal/memory"
-	"github.com/parleychat/parley/internal/yield"
-	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/media"
-	"github.com/parleychat/parley/presence"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/leader/presence"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/routing/link"
+	"github.com/parleychat/parley/internal/routing/route"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/handover"
 )
 
 // SessionsMax bounds GatewayConfig.Gateway.SessionsMax.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/fair"
-	"github.com/parleychat/parley/internal/handover"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/base/fair"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/shard/handover"
 )
 
 // A gateway passes on a quarter of what the REST API serves at once, in all and for one key's appends,

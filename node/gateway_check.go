@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // unchanged implements link.HubOptions.Unchanged.

@@ -12,9 +12,9 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/route"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
+	"github.com/parleychat/parley/internal/routing/route"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/routing/link"
 	"github.com/parleychat/parley/internal/test/strict"
-	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/wire"
 )
 

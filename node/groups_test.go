@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/test/mlstest"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/mlswire"
-	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/mls/mlswire"
+	"github.com/parleychat/parley/internal/test/mlstest"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/wire"
 )

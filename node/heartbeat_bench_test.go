@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/test/redistest"
 )
 
 // The other end of BenchmarkHeartbeats is a process of its own: this binary, with

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/backup"
 )
 
 // erasureScene starts a server, or a cluster with some shards, on which bob has written a message.

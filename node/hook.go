@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/cluster"
-	"github.com/parleychat/parley/internal/events/hook"
+	"github.com/parleychat/parley/internal/base/text/wordlist"
 	"github.com/parleychat/parley/internal/events/webhook"
-	"github.com/parleychat/parley/internal/text/wordlist"
+	"github.com/parleychat/parley/internal/leader/hook"
 )
 
 // The default and the range of HookConfig.Timeout.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -11,10 +11,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/internal/yield"
-	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // serve opens the doors.

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/base/yield"
 )
 
 // pipes is a listener whose connections are in memory, so that a test has its own time.

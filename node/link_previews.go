@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/parleychat/parley/internal/cgroup"
+	"github.com/parleychat/parley/internal/base/cgroup"
 	"github.com/parleychat/parley/internal/leader/linkpreview"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/rest"
 )
 
 // LinkPreviewConfig configures the fetcher of link previews. See docs/operate/link-previews.md.

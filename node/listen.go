@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/parleychat/parley/gateway"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // noProbes keeps the kernel from asking idle connections whether they live.

@@ -17,9 +17,9 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/test/leak"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // dropForeignMedia deletes the attachment records that a split has given to another shard. It

@@ -19,8 +19,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/datadir"
-	"github.com/parleychat/parley/internal/timing"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // refusalShownFor is how long an upload that found no space stays in the status.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
 )

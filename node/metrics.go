@@ -10,10 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/base/release"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/totals"
-	"github.com/parleychat/parley/internal/release"
-	"github.com/parleychat/parley/internal/timing"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // metric is one figure of S, which is Stats or SocketStats, under its name for

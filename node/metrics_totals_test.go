@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/totals"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A counter that fell would look like a restart, and make every rate jump.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/datadir"
+	"github.com/parleychat/parley/internal/rest"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/tiering/object"
 )
 

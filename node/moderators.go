@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/rest"
 )
 
 // Scope is a scope of the admin API, such as "read".

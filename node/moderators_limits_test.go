@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 func TestModeratorsCannotWriteAsAUser(t *testing.T) {

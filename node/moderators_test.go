@@ -17,12 +17,12 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/rest"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/rest"
 )
 
 const backendSecret = "the backend signs its own tokens with this"

@@ -13,14 +13,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // Node is one server process. Close ends it.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/test/pushtest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 func TestProfileFromClaims(t *testing.T) {

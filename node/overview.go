@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/overview"
+	"github.com/parleychat/parley/internal/base/release"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/release"
+	"github.com/parleychat/parley/internal/routing/overview"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 const (

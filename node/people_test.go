@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/test/redistest"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"

@@ -11,11 +11,11 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

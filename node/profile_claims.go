@@ -8,8 +8,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/text/plain"
+	"github.com/parleychat/parley/internal/base/text/plain"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // The limits of a profile.

@@ -13,20 +13,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/shardlog"
 	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/recovery"
+	"github.com/parleychat/parley/internal/cluster/recovery/coordinator"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
 
 // recoveryOptions are those of "parley cluster recover --all".
-func (w *trio) recoveryOptions(from string) recovery.Options {
-	o := recovery.Options{Client: w.client(), Peers: w.configs[0].Peers, From: from, Progress: func(string) {}}
+func (w *trio) recoveryOptions(from string) coordinator.Options {
+	o := coordinator.Options{Client: w.client(), Peers: w.configs[0].Peers, From: from, Progress: func(string) {}}
 	o.Leader = func(_ context.Context, id shard.ID, method, path string, in, out any) error {
 		body, err := json.Marshal(in)
 		w.check(err)
@@ -40,10 +40,10 @@ func (w *trio) recoveryOptions(from string) recovery.Options {
 }
 
 // refusesRecovery waits until the survivors have noticed their loss, and a recovery is refused for a reason.
-func (w *trio) refusesRecovery(o recovery.Options, why string) {
+func (w *trio) refusesRecovery(o coordinator.Options, why string) {
 	w.t.Helper()
 	testenv.Eventually(w.t, "the refusal "+why, func() bool {
-		p, err := recovery.Prepare(w.t.Context(), o)
+		p, err := coordinator.Prepare(w.t.Context(), o)
 		if err == nil && !p.Empty() {
 			w.t.Fatalf("the recovery would go ahead: %+v", p.Shards)
 		}
@@ -52,11 +52,11 @@ func (w *trio) refusesRecovery(o recovery.Options, why string) {
 }
 
 // recoverAll repeats a recovery that fails, as an operator would. It returns the loss that the first plan has found.
-func (w *trio) recoverAll(o recovery.Options) recovery.Loss {
+func (w *trio) recoverAll(o coordinator.Options) coordinator.Loss {
 	w.t.Helper()
-	var first []recovery.Loss
+	var first []coordinator.Loss
 	testenv.Await(w.t, func() error {
-		p, err := recovery.Prepare(w.t.Context(), o)
+		p, err := coordinator.Prepare(w.t.Context(), o)
 		if err != nil {
 			return err
 		}
@@ -185,9 +185,9 @@ func TestRecoveryRefusesToIgnoreTheLocation(t *testing.T) {
 	w.check(os.WriteFile(manifests[0], []byte("unreadable"), 0o600))
 	w.refusesRecovery(o, "cannot compare the replicas")
 	o.SkipRevocations = true
-	var p *recovery.Plan
+	var p *coordinator.Plan
 	testenv.Await(t, func() (err error) {
-		p, err = recovery.Prepare(t.Context(), o)
+		p, err = coordinator.Prepare(t.Context(), o)
 		return err
 	})
 	if sources := p.Shards[0].Sources; !strings.Contains(sources[len(sources)-1].Detail, "may be newer") {

@@ -5,9 +5,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/parleychat/parley/internal/cluster/registry"
-	"github.com/parleychat/parley/internal/cluster/route"
-	"github.com/parleychat/parley/presence"
+	"github.com/parleychat/parley/internal/leader/presence"
+	"github.com/parleychat/parley/internal/routing/registry"
+	"github.com/parleychat/parley/internal/routing/route"
 )
 
 func registryOptions(o *presence.RedisOptions, idle time.Duration) registry.Options {

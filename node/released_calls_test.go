@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/child"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/base/child"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/compat"
 	"github.com/parleychat/parley/tiering/object"
 )

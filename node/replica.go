@@ -14,9 +14,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/base/release"
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/datadir"
@@ -24,18 +24,18 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/readiness"
-	"github.com/parleychat/parley/internal/cluster/registry"
+	"github.com/parleychat/parley/internal/cluster/recovery/participant"
 	"github.com/parleychat/parley/internal/cluster/resize"
 	"github.com/parleychat/parley/internal/cluster/secrets"
 	"github.com/parleychat/parley/internal/cluster/settings"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/internal/cluster/totals"
-	"github.com/parleychat/parley/internal/handover"
-	"github.com/parleychat/parley/internal/release"
-	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/routing/link"
+	"github.com/parleychat/parley/internal/routing/registry"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/handover"
+	"github.com/parleychat/parley/internal/store/budget"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -210,7 +210,7 @@ func (r *Replica) watch() {
 		cluster := resize.Cluster{Client: r.host.Client(), Peers: c.Peers, Replicas: c.replicas()}
 		r.watching.Go(func() { cluster.Join(ctx, r.host.Address(), c.Logger) })
 	}
-	r.watching.Go(func() { survivor.AnnounceLosses(ctx, r.host) })
+	r.watching.Go(func() { participant.AnnounceLosses(ctx, r.host) })
 	r.watchBackups(ctx)
 	if r.log != nil {
 		r.log.Forked = r.host.ReportLostLog
@@ -303,7 +303,7 @@ func (r *Replica) open(public net.Listener) (err error) {
 		Open: r.openStore, Found: r.found, Lead: r.lead, Moved: r.moved, Hold: r.backups.gate.Holds,
 		Note:    func() string { return cmp.Or(r.backups.gate.Reason(), r.log.Stopped()) },
 		Failing: r.outages.names, Breaches: r.breaches,
-		Recovery: survivor.Store{
+		Recovery: participant.Store{
 			Data: c.Data, Backups: c.Backups, Keys: r.backups.keys, Options: restore.Options{Logger: c.Logger, Archive: c.Chat.Engine.Archive},
 		},
 	})
@@ -335,7 +335,7 @@ func (r *Replica) open(public net.Listener) (err error) {
 // moved implements member.Options.Moved.
 func (r *Replica) moved(ctx context.Context, from string) error {
 	<-r.joined
-	return survivor.Readdress(ctx, r.host.Client(), from, r.host.Address())
+	return participant.Readdress(ctx, r.host.Client(), from, r.host.Address())
 }
 
 // nodeGatewayPrefix starts the names of the gateways that are part of a node.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"

@@ -16,8 +16,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/settings"
-	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/test/kafkatest"
+	"github.com/parleychat/parley/internal/test/pushtest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )

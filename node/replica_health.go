@@ -3,11 +3,11 @@ package node
 import (
 	"slices"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/readiness"
 	"github.com/parleychat/parley/internal/cluster/settings"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func (r *Replica) newWatcher() *readiness.Watcher {

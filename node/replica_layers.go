@@ -8,20 +8,20 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/placement"
+	"github.com/parleychat/parley/internal/cluster/recovery/participant"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/secrets"
 	"github.com/parleychat/parley/internal/cluster/settings"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/survivor"
 	"github.com/parleychat/parley/internal/cluster/term"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // lead implements member.Options.Lead.
@@ -122,7 +122,7 @@ func (l *layers) Routes() http.Handler {
 	snapshot.Leader{
 		Data: l.config.Data, Shard: store.ID, Engine: store.Engine(), Term: l.term.Term, Uploader: l.node.uploader, Logger: s.Logger,
 	}.Serve(tools)
-	recovery := survivor.Leader{Serving: s, KeysChanged: l.rest.KeysChanged}
+	recovery := participant.Leader{Serving: s, KeysChanged: l.rest.KeysChanged}
 	recovery.Serve(tools)
 	recovery.ServeLosses(tools)
 	tools.HandleFunc("POST "+shardRepairPath, func(w http.ResponseWriter, q *http.Request) {

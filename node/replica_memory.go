@@ -5,8 +5,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/cluster/member"
+	"github.com/parleychat/parley/internal/store/budget"
 )
 
 // newBudget returns what the node's replicas share. The defaults are those of engine.Options.

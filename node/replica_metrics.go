@@ -7,13 +7,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/readiness"
-	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/totals"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Stats returns the counts so far, of the node and of the first shard that it hosts. Those of the

@@ -10,11 +10,11 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // startShards starts a cluster whose 8 partitions are split evenly into shards of three replicas.

@@ -9,16 +9,16 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // engine returns that of shard 0, or nil while the node has none open.
@@ -42,7 +42,7 @@ func (r *Replica) found(addresses []string) error {
 	if err != nil {
 		return err
 	}
-	values, err := shared.Import(ctx, c.Data, c.Media.Store, nil)
+	values, err := valuestore.Import(ctx, c.Data, c.Media.Store, nil)
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/term"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // openTools opens the socket for tools on this machine. The node works without it.

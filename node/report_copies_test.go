@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/rest"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/rest"
 )
 
 func TestReportKeepsWhatTheReporterSaw(t *testing.T) {

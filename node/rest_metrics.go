@@ -10,9 +10,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/parleychat/parley/media"
-	"github.com/parleychat/parley/rest"
-	"github.com/parleychat/parley/spans"
+	"github.com/parleychat/parley/internal/base/tracing"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/rest"
 )
 
 const (
@@ -63,7 +63,7 @@ func (m *restMetrics) counting(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		observe(w, r, next, func(q *spans.Request) {
+		observe(w, r, next, func(q *tracing.Request) {
 			m.responses.WithLabelValues(q.Method, q.Route, strconv.Itoa(q.Status)).Inc()
 			m.durations.WithLabelValues(q.Method, q.Route).Observe(q.To.Sub(q.From).Seconds())
 		})
@@ -75,8 +75,8 @@ func isREST(path string) bool {
 }
 
 // observe serves a REST request, and reports its outcome even if the handler aborts.
-func observe(w http.ResponseWriter, r *http.Request, next http.Handler, report func(*spans.Request)) {
-	q := spans.Request{From: time.Now(), Status: http.StatusInternalServerError}
+func observe(w http.ResponseWriter, r *http.Request, next http.Handler, report func(*tracing.Request)) {
+	q := tracing.Request{From: time.Now(), Status: http.StatusInternalServerError}
 	method, route, _ := strings.Cut(rest.NewRoutes().Pattern(r), " ")
 	q.Method, q.Route = cmp.Or(method, otherRoute), cmp.Or(route, otherRoute)
 	defer func() {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/base/tracing"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/spans"
 )
 
 // askTraced repeats a request while the server is unavailable, and returns the number of attempts.
@@ -98,7 +98,7 @@ func TestObservedStatus(t *testing.T) {
 			for _, status := range c.written {
 				w.WriteHeader(status)
 			}
-		}), func(q *spans.Request) { got = q.Status })
+		}), func(q *tracing.Request) { got = q.Status })
 		if got != c.want {
 			t.Errorf("%v counts as %d, want %d", c.written, got, c.want)
 		}

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/parleychat/parley/spans"
+	"github.com/parleychat/parley/internal/base/tracing"
 )
 
 // tracing adds a span for each REST request to its caller's trace. s may be nil.
@@ -20,7 +20,7 @@ func (s *sampler) tracing(api http.Handler) http.Handler {
 		}
 		r = r.Clone(r.Context())
 		r.Header.Del("Traceparent") // or a shard that the request is passed to would add a second span
-		observe(w, r, api, func(q *spans.Request) {
+		observe(w, r, api, func(q *tracing.Request) {
 			if q.Route != otherRoute && q.Status != http.StatusUnauthorized {
 				q.Parent, q.State = parent, strings.Join(r.Header.Values("Tracestate"), ",")
 				s.exporter.AddRequest(q)

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )

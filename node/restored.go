@@ -9,12 +9,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/datadir"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -36,7 +36,7 @@ func (r Restored) Replay(data string) error {
 		return errors.Join(err, e.Close())
 	}
 	// The backup has the API keys and the erasures as files already.
-	if err := errors.Join(media.Export(shared.ReaderOf(e), vfs.Default, filepath.Join(data, datadir.Media)), chat.RecordRules(e)); err != nil {
+	if err := errors.Join(media.Export(valuestore.ReaderOf(e), vfs.Default, filepath.Join(data, datadir.Media)), chat.RecordRules(e)); err != nil {
 		return errors.Join(err, e.Close())
 	}
 	return engine.Detach(context.Background(), e)

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // restriction is a row of the table that TestEveryWayBackRepeatsRestrictions runs against each way back in time.

@@ -21,17 +21,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/walrepair"
+	"github.com/parleychat/parley/internal/base/logend"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
 	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/convert"
-	"github.com/parleychat/parley/internal/cluster/recovery"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/salvage"
+	"github.com/parleychat/parley/internal/cluster/recovery/coordinator"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/filedamage"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
@@ -177,7 +177,7 @@ func (w *restoreWorld) loseLog(before func(string), after func(), lost ...string
 	for _, name := range lost {
 		w.check(os.RemoveAll(filepath.Join(data, name)))
 	}
-	_, err := salvage.Log(vfs.Default, data, true)
+	_, err := walrepair.Log(vfs.Default, data, true)
 	w.check(err)
 	return data
 }
@@ -266,7 +266,7 @@ func backByRecovery(w *restoreWorld, before func(string), after func()) (undone 
 	ask := o.Leader
 	o.Leader = func(ctx context.Context, id shard.ID, method, route string, in, out any) error {
 		err := ask(ctx, id, method, route, in, out)
-		if err == nil && route == recovery.RepeatPath {
+		if err == nil && route == coordinator.RepeatPath {
 			mu.Lock()
 			defer mu.Unlock()
 			undone = append(undone, *out.(*[]string)...)

@@ -17,16 +17,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/access/tokenid"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/cluster/backups/shipping"
 	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/convert"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -235,7 +235,7 @@ func TestClusterUploadsErasuresWithoutABackup(t *testing.T) {
 	}()
 	w.must(w.key, "DELETE /admin/users/ann", "")
 	testenv.Eventually(t, "the upload", func() bool {
-		for _, err := range w.place.List(ctx, shared.ErasurePrefix) {
+		for _, err := range w.place.List(ctx, valuestore.ErasurePrefix) {
 			return err == nil
 		}
 		return false
@@ -284,7 +284,7 @@ func TestNodeUploadsRevocationsOfAllShards(t *testing.T) {
 		w.must(w.key, "DELETE /admin/users/"+[]string{"ann", "bob"}[n], "")
 		w.check(member.SetBackupLocation(data, member.BackupLocation{URL: location}))
 		testenv.Eventually(t, "the upload", func() bool {
-			uploaded, _ := os.ReadDir(filepath.Join(location, shared.ErasurePrefix))
+			uploaded, _ := os.ReadDir(filepath.Join(location, valuestore.ErasurePrefix))
 			return len(uploaded) > n
 		})
 		cluster.stop(node)

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
-	"github.com/parleychat/parley/internal/cluster/lost"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/shardlog"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/cluster/diverged"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
@@ -168,7 +168,7 @@ func rollBackBesideAStoppedNode(t *testing.T, removed bool) {
 	w.check(err)
 	var texts []string
 	for _, dir := range kept {
-		w.check(lost.Read(t.Context(), dir, began, quiet(), func(m lost.Message) error { texts = append(texts, m.Text); return nil }))
+		w.check(diverged.Read(t.Context(), dir, began, quiet(), func(m diverged.Message) error { texts = append(texts, m.Text); return nil }))
 		w.check(os.RemoveAll(dir))
 	}
 	w.same("the lost messages", texts, slices.Repeat([]string{"lost"}, len(w.groups)))

@@ -1,9 +1,9 @@
 package node
 
 import (
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // rulesVersionOf returns the rules version that a store has applied. All its partitions get a version in one batch.

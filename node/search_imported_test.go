@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

@@ -15,13 +15,13 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/test/pushtest"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/tiering/object"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/access/oidcrelay"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/wire"
 )
 

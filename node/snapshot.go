@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // openTools opens the socket for tools on this machine. Its folder is ours alone. Without one,

@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/timing"
-	"github.com/parleychat/parley/rest"
-	"github.com/parleychat/parley/spans"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/base/tracing"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/rest"
 )
 
 // sampler makes spans of a share of the messages.
@@ -20,7 +20,7 @@ type sampler struct {
 	leader   func() *leader              // returns nil on a follower
 	leaderOf func(engine.Sample) *leader // if set, it finds the leader of a message's shard
 	logger   *slog.Logger
-	exporter *spans.Exporter
+	exporter *tracing.Exporter
 	every    int
 	samples  chan engine.Sample
 	settling chan settling
@@ -45,10 +45,10 @@ const (
 
 // openSampler is nil where no spans are wanted.
 func openSampler(c *Config, current func() *leader) *sampler {
-	if c.TraceShare <= 0 || !spans.Wanted() {
+	if c.TraceShare <= 0 || !tracing.Wanted() {
 		return nil
 	}
-	e, err := spans.Open()
+	e, err := tracing.Open()
 	if err != nil {
 		// OTEL_* variables are often set for a whole cluster, and tracing is optional.
 		c.Logger.Warn("tracing is disabled; check the OTEL_EXPORTER_OTLP_* variables", "err", err)
@@ -140,25 +140,25 @@ func (s *sampler) close() error {
 	return nil
 }
 
-func (s *sampler) stats() spans.Stats {
+func (s *sampler) stats() tracing.Stats {
 	if s == nil {
-		return spans.Stats{}
+		return tracing.Stats{}
 	}
 	all := s.exporter.Stats()
 	all.Dropped += s.dropped.Load()
 	return all
 }
 
-func (s *sampler) spansOf(m *settling) *spans.Message {
+func (s *sampler) spansOf(m *settling) *tracing.Message {
 	var p rest.Passages
 	if l := s.leader(); l != nil && l.gateway != nil {
 		p = l.passages(&m.way)
 	}
 	t := &m.way.Timing
 	began := timing.Date(t.Asked)
-	out := &spans.Message{Tenant: uint32(m.Tenant), Conversation: m.Conversation.String(), Seq: uint64(m.Seq), Sessions: len(p.Left)}
+	out := &tracing.Message{Tenant: uint32(m.Tenant), Conversation: m.Conversation.String(), Seq: uint64(m.Seq), Sessions: len(p.Left)}
 	add := func(name string, from, to time.Duration) {
-		out.Stages = append(out.Stages, spans.Stage{Name: name, From: began.Add(from - t.Asked), To: began.Add(to - t.Asked)})
+		out.Stages = append(out.Stages, tracing.Stage{Name: name, From: began.Add(from - t.Asked), To: began.Add(to - t.Asked)})
 	}
 	if p.Reading > 0 {
 		add("socket in", p.Reading, p.Read)

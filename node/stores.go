@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"sync"
 
-	"github.com/parleychat/parley/internal/cluster/sharing"
-	"github.com/parleychat/parley/internal/livekit"
+	"github.com/parleychat/parley/internal/cluster/configcheck"
+	"github.com/parleychat/parley/internal/leader/livekit"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -18,9 +18,9 @@ type StoreStats struct{ MediaFault, ArchiveFault string }
 // storeMonitors check the object stores of a node, and LiveKit. A failing one degrades the node but does not
 // stop it, because messaging needs none of them.
 type storeMonitors struct {
-	media, archive *object.Monitor // nil if not configured
-	liveKit        *livekit.Client // likewise
-	sharing        sharing.Checker // empty outside a cluster
+	media, archive *object.Monitor     // nil if not configured
+	liveKit        *livekit.Client     // likewise
+	sharing        configcheck.Checker // empty outside a cluster
 
 	room     mediaRoom
 	breaches []string // see Config.checkRequirements

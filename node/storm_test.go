@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 // storm is a crowd whose sockets are all cut at once, and who all come back at

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/rest"
 )
 
 // answerUnavailable answers 503, to a REST request in the API's error format.

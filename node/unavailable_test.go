@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/rest"
 )
 
 func TestUnavailableIsAProblem(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/walrepair"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/salvage"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -77,7 +77,7 @@ func TestServerNoticesThatItsLogIsGone(t *testing.T) {
 			// What was acknowledged must not depend on a graceful stop.
 			testenv.Eventually(t, "the flush", func() bool { return n.service.Engine().Stats().Flushes > 0 })
 			noError(t, n.Close())
-			if _, err := salvage.Log(vfs.Default, data, true); !errors.Is(err, salvage.ErrIntact) {
+			if _, err := walrepair.Log(vfs.Default, data, true); !errors.Is(err, walrepair.ErrIntact) {
 				noError(t, err)
 			}
 			texts := historyTexts(connect(t, start(t, data, quick), "bob", wire.Binary), room)

@@ -2,8 +2,8 @@ package node
 
 import (
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/rest"
 	"github.com/parleychat/parley/wire"
 )
 

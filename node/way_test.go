@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/rest"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/timing"
-	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -24,8 +24,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"

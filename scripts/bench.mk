@@ -7,10 +7,10 @@ bench-record: bench-programs ## record every published result and generate the p
 	bin/benchrecord $(if $(SMOKE),--smoke) $(if $(ONLY),--only $(ONLY))
 
 bench-pages: ## regenerate the README's results, the benchmarks page and the capacity page from the recording in docs/bench
-	$(GO) run ./internal/benchrecord --pages
+	$(GO) run ./bench/benchrecord --pages
 
 bench-programs: build build-peers build-logbench js react livekit kotlin-actor ## build and install what bench-record runs
-	$(GO) build -o bin/ ./internal/benchrecord ./internal/test/sdkbench
+	$(GO) build -o bin/ ./bench/benchrecord ./internal/test/sdkbench
 	scripts/tools.sh strace haproxy ip chromium chromium-headless-shell python-packages
 	scripts/peers.sh
 
@@ -38,7 +38,7 @@ bench-cluster: build ## three replicas, paired with a standalone server
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape spread --users 198 --rate 500 --duration 6s
 
 count-links: ## connections and idle frames of 100 nodes, GATEWAYS (16) and 1,024 shards in one process; 160 need 16 GiB and more than two cores
-	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),16) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/cluster/route
+	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),16) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/routing/route
 
 bench-encryption: build $(JS_DEPS) ## client CPU in an encrypted group of 1,000 devices, with both SDKs; linking a device
 	$(GO) test ./client/e2ee -run '^$$' -bench LargeGroup -benchtime 1x

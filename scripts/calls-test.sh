@@ -12,5 +12,5 @@ scripts/livekit.sh
 [ -n "${PARLEY_TEST_BINARY:-}" ] || scripts/build.sh
 export PARLEY_LONG=1 PARLEY_TEST_LIVEKIT=$PWD/bin/livekit-server PARLEY_TEST_BINARY=${PARLEY_TEST_BINARY:-$PWD/bin/parley}
 isolated="unshare --user --map-root-user --net '$PWD/scripts/calls-test.sh' --isolated"
-go test -vet=off -count=1 -v -exec "$isolated" ./internal/livekit ./internal/leader/calls
+go test -vet=off -count=1 -v -exec "$isolated" ./internal/leader/livekit ./internal/leader/calls
 go test -vet=off -count=1 -v -exec "$isolated" ./internal/test/apitest -run '^TestCall'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the release files into dist/: an archive for each platform, Debian packages,
 # the SDKs, the Helm chart and their checksums. The version is $VERSION, else the
-# commit's tag, else the number in internal/release, such as 0.3.0-dev.COMMIT_TIME.gCOMMIT.
+# commit's tag, else the number in internal/base/release, such as 0.3.0-dev.COMMIT_TIME.gCOMMIT.
 # $PLATFORMS narrows the list, and SBOM=1 adds a bill of materials. PREVIEWS=optional leaves out a phone SDK that does not build.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -11,7 +11,7 @@ export CGO_ENABLED=0
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 if [ -z "${VERSION:-}" ]; then
 	VERSION=$(git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null ||
-		sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/release/version.go)
+		sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/base/release/version.go)
 	[[ $VERSION != *-dev ]] || VERSION+=.$(TZ=UTC git log -1 --format=%cd.g%h --date=format-local:%Y%m%d%H%M%S)
 	git diff --quiet HEAD || VERSION+=+dirty
 fi

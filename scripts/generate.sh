@@ -13,7 +13,7 @@ fi
 scripts/tools.sh protoc
 go build -o bin/ google.golang.org/protobuf/cmd/protoc-gen-go github.com/planetscale/vtprotobuf/cmd/protoc-gen-go-vtproto
 go build -o bin/protoc-gen-parley-ts ./clients/js/generate
-go build -o bin/protoc-gen-parley-requests ./internal/requests/generate
+go build -o bin/protoc-gen-parley-requests ./internal/routing/requests/generate
 
 # First, so that a request without a declaration fails before any file is written.
 protoc --plugin=bin/protoc-gen-parley-requests --parley-requests_out="$out" wire/parley.proto

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # Builds the Kotlin SDK as a Maven repository in an archive, parley-kotlin_VERSION.tar.gz, into the given directory or dist/.
-# The version is $VERSION, else the number in internal/release. The Android library needs the NDK in $ANDROID_NDK_HOME.
+# The version is $VERSION, else the number in internal/base/release. The Android library needs the NDK in $ANDROID_NDK_HOME.
 set -euo pipefail
 out=$(realpath -m "${1:-$(dirname "$0")/../dist}")
 cd "$(dirname "$0")/.."
-version=${VERSION:-$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/release/version.go)}
+version=${VERSION:-$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/base/release/version.go)}
 time=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT

@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Lints the files that linted.sh prints: Go with internal/stylecheck and golangci-lint, TypeScript and JavaScript
+# Lints the files that linted.sh prints: Go with internal/test/stylecheck and golangci-lint, TypeScript and JavaScript
 # with lint-js.sh.
 #
 #   scripts/lint.sh [PATH...]               only the new files below these paths (default: all)
 #   scripts/lint.sh --go [PATH...]          only the Go files
-#   scripts/lint.sh --go-style [PATH...]    only internal/stylecheck, which takes a second
+#   scripts/lint.sh --go-style [PATH...]    only internal/test/stylecheck, which takes a second
 #   LONG=1 scripts/lint.sh                  also lint the Go files for macOS
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -65,7 +65,7 @@ lint_go() {
 status=0
 if go_files=$(grep '\.go$' <<<"$added"); then
 	export CGO_ENABLED=0
-	xargs go run ./internal/stylecheck <<<"$go_files" || status=1
+	xargs go run ./internal/test/stylecheck <<<"$go_files" || status=1
 fi
 [ "$only" != --go-style ] || exit $status
 if [ -n "$go_files" ]; then

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds internal/mls/mls.wasm from the crate in mls/, and records the digests of both in
+# Builds internal/mls/mls.wasm from the crate in clients/mls/crate, and records the digests of both in
 # internal/mls/mls.sum. With --check, changes nothing, and fails if the committed module differs
 # from a fresh build or the crate has formatting or clippy findings.
 #
@@ -22,7 +22,7 @@ fi
 export CARGO_TARGET_DIR=$root/bin/mls-target
 PATH=$(dirname "$(rustup which cargo)"):$PATH
 unset RUSTC RUSTC_WRAPPER "${!CARGO_PROFILE_@}"
-cd mls
+cd clients/mls/crate
 cargo fetch --quiet --locked
 
 # Panic messages contain source paths, and those of crates contain the registry's name.
@@ -37,13 +37,13 @@ cargo build --locked --release --target $target
 built=$CARGO_TARGET_DIR/$target/release/parley_mls.wasm
 
 if [ "${1-}" = --check ]; then
-	cmp "$built" ../internal/mls/mls.wasm || { echo 'internal/mls/mls.wasm differs from a fresh build; run: make mls' >&2; exit 1; }
+	cmp "$built" "$root/internal/mls/mls.wasm" || { echo 'internal/mls/mls.wasm differs from a fresh build; run: make mls' >&2; exit 1; }
 	cargo fmt --all --check
 	cargo clippy --locked --release --workspace --target $target -- --deny warnings
 	exit
 fi
 
-cd ..
+cd "$root"
 install -m 644 "$built" internal/mls/mls.wasm
-find mls scripts/mls.sh internal/mls/mls.wasm -name target -prune -o -type f \
+find clients/mls/crate scripts/mls.sh internal/mls/mls.wasm -name target -prune -o -type f \
 	\( -name '*.rs' -o -name 'Cargo.*' -o -name 'mls.*' \) -print | LC_ALL=C sort | xargs sha256sum >internal/mls/mls.sum

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Proves that the tests notice: puts every fault of internal/mutant into Parley,
+# Proves that the tests notice: puts every fault of internal/base/mutant into Parley,
 # one at a time, and runs the tests that must catch it. Prints a table, with the seeds
 # that the simulator needed. Each test is also run without a fault, and must pass.
 # Usage: scripts/mutants.sh [--quick] [FAULT...]. With --quick, only a simulator runs, with 10 seeds.
@@ -22,18 +22,18 @@ tests() {
 		two-frames-in-one-write  wal           TestTornWrite
 		option-in-apply          internal/test/sim  TestPowerCuts               PARLEY_SEEDS=60
 		disk-in-apply            internal/test/sim  TestTruncatingLogUnderChat  PARLEY_SEEDS=60
-		disk-in-apply            chat          TestMetamorphic
+		disk-in-apply            internal/chat          TestMetamorphic
 		delete-before-commit     engine        TestLogOutlastsTheCommit
 		number-out-of-order      engine        TestDecide
-		data-only-under-old-rules  chat        TestDataOnlyNeedsRules5
-		stale-mark-taken         chat          TestStaleMark
-		join-not-dated           verify        TestHeirWithOpenHistory
+		data-only-under-old-rules  internal/chat        TestDataOnlyNeedsRules5
+		stale-mark-taken         internal/chat          TestStaleMark
+		join-not-dated           internal/verify        TestHeirWithOpenHistory
 		repeat-refused-as-invalid  internal/test/apitest  TestRepeatsGetTheFirstAnswer  PARLEY_TAGS=mutants
 		erasure-forgotten        engine        TestErase
 		log-not-renewed          engine        TestErase
-		heir-not-reported        rest          TestCopyFromEventsEqualsTheAdminAPI
-		user-event-dropped       rest          TestCopyFromEventsEqualsTheAdminAPI
-		direct-settings-dropped  rest          TestCopyFromEventsEqualsTheAdminAPI
+		heir-not-reported        internal/rest          TestCopyFromEventsEqualsTheAdminAPI
+		user-event-dropped       internal/rest          TestCopyFromEventsEqualsTheAdminAPI
+		direct-settings-dropped  internal/rest          TestCopyFromEventsEqualsTheAdminAPI
 		block-not-marked         internal/events  TestWhatABlockHidesIsMarked
 		push-dropped             gateway       TestLostPushesAreTold       survives
 		clock-jump-accepted               internal/test/clustersim  TestCluster  PARLEY_SEEDS=200
@@ -50,14 +50,14 @@ tests() {
 		repair-balances-at-once           internal/cluster/placement  TestLeadersReturnToAStableNode
 		repair-without-margin             internal/cluster/placement  TestBalanceByBytesAndLoadComesToRest
 		repair-parent-first               internal/cluster/placement  TestRepairTakesChildrenFirst
-		clock-restart-accepts-jump        internal/cluster/clock  TestRestartsDuringAJumpOfAllClocks
+		clock-restart-accepts-jump        internal/base/clock  TestRestartsDuringAJumpOfAllClocks
 		clock-restart-accepts-jump        internal/test/clustersim  TestCluster  PARLEY_SEEDS=200
-		clock-pause-is-a-jump             internal/cluster/clock  TestPausedMachine
+		clock-pause-is-a-jump             internal/base/clock  TestPausedMachine
 		replica-refusal-unconfirmed       node    TestCutOffLeaderGivesNoFinalAnswer
 		replica-seals-alone               engine  TestReplicatedTiersSeals
 		replica-archive-deletes-unlogged  engine  TestReplicatedTiersDeposedLeader
 		replica-flags-override-log        node    TestClusterSettings
-		replica-deletes-unlogged          internal/cluster/shared  TestSharedMediaDeposedLeader
+		replica-deletes-unlogged          internal/cluster/valuestore  TestSharedMediaDeposedLeader
 		split-child-recreated             internal/cluster/replica  TestChildIsMadeOnce
 		split-skipped-for-snapshot        internal/cluster/replica  TestSplitPrecedesSnapshot
 		split-foreign-applied             engine  TestCommandAfterSplit
@@ -77,7 +77,7 @@ tests() {
 		recovery-fence-forgotten          internal/cluster/member  TestRecoverFromOneSurvivor
 		recovery-deletes-early            internal/cluster/member  TestRecoverFromOneSurvivor
 		recovery-drops-log                internal/cluster/member  TestRecoverFromOneSurvivor
-		recovery-ignores-majority         internal/cluster/recovery  TestWhatCountsAsLost
+		recovery-ignores-majority         internal/cluster/recovery/coordinator  TestWhatCountsAsLost
 		move-while-original-runs          internal/cluster/member  TestNewAddress
 		move-keeps-old-address-heard      internal/cluster/replica  TestMemberCountsAtOneAddress
 		split-id-lost-in-crash            internal/cluster/replica  TestIDIsPassedExactlyOnce
@@ -89,48 +89,48 @@ tests() {
 		node-starts-from-copy             node    TestClusterIsNotPutBackFromACopy
 		node-ignores-dev-mode             node    TestDevNodeIsRefusedByProductionCluster
 		shard-settings-not-polled         node    TestSettingsReachAllShards
-		shard-call-range-unchecked        internal/cluster/shard  TestStaleMapGivesNoPartialAnswer
-		gateway-order-ignores-term        link    TestSessionsAreOrderedAcrossLeaders
-		gateway-resends-nothing           link    TestFailoverResendsInOrder
-		gateway-trusts-refusal            link    TestRefusalOfAResentSend
-		merge-skips-finished              internal/cluster/merge  TestSyncAgainstModel
-		merge-trusts-resumed              internal/cluster/merge  TestSplitDuringAListing
-		merge-forgets-left                internal/cluster/merge  TestSyncAgainstModel
-		route-forgets-uncertain           internal/cluster/route  TestSplitMovesHeldRequestsInOrder
-		route-watch-overtaken             internal/cluster/route  TestWatch
-		route-skips-audit                 internal/cluster/route  TestShardDown
-		registry-hides-failure            internal/cluster/registry  TestFailover
-		check-trusts-cache                internal/cluster/registry  TestReachesDropsAStaleLookup
+		shard-call-range-unchecked        internal/shard  TestStaleMapGivesNoPartialAnswer
+		gateway-order-ignores-term        internal/routing/link    TestSessionsAreOrderedAcrossLeaders
+		gateway-resends-nothing           internal/routing/link    TestFailoverResendsInOrder
+		gateway-trusts-refusal            internal/routing/link    TestRefusalOfAResentSend
+		merge-skips-finished              internal/routing/merge  TestSyncAgainstModel
+		merge-trusts-resumed              internal/routing/merge  TestSplitDuringAListing
+		merge-forgets-left                internal/routing/merge  TestSyncAgainstModel
+		route-forgets-uncertain           internal/routing/route  TestSplitMovesHeldRequestsInOrder
+		route-watch-overtaken             internal/routing/route  TestWatch
+		route-skips-audit                 internal/routing/route  TestShardDown
+		registry-hides-failure            internal/routing/registry  TestFailover
+		check-trusts-cache                internal/routing/registry  TestReachesDropsAStaleLookup
 		check-ignores-entry               node  TestSyncAttachesOnlyWhereNeeded
 		check-ignores-channels            node  TestSyncAttachesOnlyWhereNeeded
 		registry-ignores-loss             node  TestConnectionRegistry
 		registry-skips-audit              node  TestConnectionRegistry
-		shard-invalidation-not-awaited    internal/cluster/directory  TestHomeWaitsForSilentCache
-		shard-inherited-lease-ignored     internal/cluster/directory  TestDeposedHomeGrantsNoLease
-		shard-lease-unconfirmed           internal/cluster/directory  TestDeposedHomeGrantsNoLease
-		shard-lease-never-ends            internal/cluster/directory  TestHomeWaitsForSilentCache
-		shard-lookup-race-ignored         internal/cluster/directory  TestLookupRacesChange
-		shard-renewal-unconfirmed         internal/cluster/directory  TestNodeRenewsNoLeaseOfDeposedHome
-		shard-renewal-ignores-term        internal/cluster/directory  TestNodeRenewsNoLeaseOfEarlierTerm
-		shard-renewal-awaits-hung         internal/cluster/directory  TestHungHomeHoldsUpNoOtherLease
-		shard-cache-outlives-erasure      internal/cluster/directory  TestNewLeaderIgnoresNamesFromBeforeAnErasure
+		shard-invalidation-not-awaited    internal/shard/directory  TestHomeWaitsForSilentCache
+		shard-inherited-lease-ignored     internal/shard/directory  TestDeposedHomeGrantsNoLease
+		shard-lease-unconfirmed           internal/shard/directory  TestDeposedHomeGrantsNoLease
+		shard-lease-never-ends            internal/shard/directory  TestHomeWaitsForSilentCache
+		shard-lookup-race-ignored         internal/shard/directory  TestLookupRacesChange
+		shard-renewal-unconfirmed         internal/shard/directory  TestNodeRenewsNoLeaseOfDeposedHome
+		shard-renewal-ignores-term        internal/shard/directory  TestNodeRenewsNoLeaseOfEarlierTerm
+		shard-renewal-awaits-hung         internal/shard/directory  TestHungHomeHoldsUpNoOtherLease
+		shard-cache-outlives-erasure      internal/shard/directory  TestNewLeaderIgnoresNamesFromBeforeAnErasure
 		leader-publishes-unconfirmed      internal/leader/status TestHungHomeLosesItsSubscriptions
-		shard-privacy-fails-open          chat  TestShardsHideReads
-		shard-partition-not-recorded      chat  TestShardsRecordPartitions
-		shard-erasure-skips-silent        chat  TestShardStopsDuringErasure
-		shard-revocation-stays-home       chat  TestShardsRevokeKeys
-		shard-sweeps-foreign-file         media TestSplitKeepsTheOtherHalfsFiles
-		shard-quota-not-at-home           media TestLimitsSpanShards
+		shard-privacy-fails-open          internal/chat  TestShardsHideReads
+		shard-partition-not-recorded      internal/chat  TestShardsRecordPartitions
+		shard-erasure-skips-silent        internal/chat  TestShardStopsDuringErasure
+		shard-revocation-stays-home       internal/chat  TestShardsRevokeKeys
+		shard-sweeps-foreign-file         internal/media TestSplitKeepsTheOtherHalfsFiles
+		shard-quota-not-at-home           internal/media TestLimitsSpanShards
 		shard-publishes-foreign-event     node  TestRESTAcrossShards
 		shard-key-change-not-awaited      node  TestRESTAcrossShards
 		shard-push-address-kept           node  TestRESTAcrossShards
 		shard-feed-skips-silent           node  TestRESTWhileAShardIsDown  PARLEY_LONG=1
-		shard-sync-order-unstable         chat  TestShardReturnsDuringSync
+		shard-sync-order-unstable         internal/chat  TestShardReturnsDuringSync
 		replica-trims-unshipped           internal/cluster/replica  TestUnshippedEntriesOutlastTheLeader
-		shard-log-skips-notices           internal/cluster/backups/shardlog  TestErasuresPrecedeTheirEntries
-		shard-log-trusts-any-claim        internal/cluster/backups/shardlog  TestIdleIsNotMissing
-		shard-log-trusts-its-start        internal/cluster/backups/shardlog  TestGapAfterPruning
-		shard-log-ignores-forks           internal/cluster/backups/shardlog  TestReplacedHistory
+		shard-log-skips-notices           internal/backup/shardlog  TestErasuresPrecedeTheirEntries
+		shard-log-trusts-any-claim        internal/backup/shardlog  TestIdleIsNotMissing
+		shard-log-trusts-its-start        internal/backup/shardlog  TestGapAfterPruning
+		shard-log-ignores-forks           internal/backup/shardlog  TestReplacedHistory
 		restore-serves-one-copy           node  TestRestoreByShard
 		restore-keeps-partition-sets      node  TestBackupOfShards
 		restore-skips-unknown-users       node  TestBackupOfShards
@@ -171,7 +171,7 @@ simulate() {
 	esac
 }
 
-names() { sed -n 's/^\t[A-Za-z]* *Name = "\([^"]*\)".*/\1/p' internal/mutant/*.go; }
+names() { sed -n 's/^\t[A-Za-z]* *Name = "\([^"]*\)".*/\1/p' internal/base/mutant/*.go; }
 
 # part keeps the share PART of PARTS. Rows with the same test stay together, since each test also runs without a fault.
 part() {

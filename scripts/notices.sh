@@ -32,4 +32,4 @@ $go version -m "$binary" | awk '$1 == "dep" {print $2}' | xargs "$go" list -m -f
 		section "$module $version (Go)" "$directory"
 	done
 printf '\n%s\n' "$rule"
-cat web/dist/THIRD_PARTY_NOTICES.txt # it begins with mls/THIRD_PARTY_NOTICES
+cat web/dist/THIRD_PARTY_NOTICES.txt # it begins with clients/mls/crate/THIRD_PARTY_NOTICES

@@ -9,7 +9,7 @@ scripts/tools.sh syft >&2
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 cp "$binary" "$stage/parley"
-cp --parents {web,clients/{js,react,react-native}}/package-lock.json mls/Cargo.lock clients/kotlin/{,mls/,jvm/,android/}pom.xml "$stage"
+cp --parents {web,clients/{js,react,react-native}}/package-lock.json clients/mls/crate/Cargo.lock clients/kotlin/{,mls/,jvm/,android/}pom.xml "$stage"
 cp scripts/python.txt "$stage/requirements.txt"
 # shellcheck disable=SC2016
 find "$stage" -name pom.xml -exec sed -i 's/${revision}/'"$1/" {} +

@@ -4,7 +4,7 @@
 set -euo pipefail
 out=$(realpath -m "${1:-$(dirname "$0")/../dist}")
 cd "$(dirname "$0")/.."
-version=${VERSION:-$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/release/version.go)}
+version=${VERSION:-$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/base/release/version.go)}
 
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT

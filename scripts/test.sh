@@ -2,13 +2,13 @@
 # What `make test` runs: the short tests of the message path, and a real server that is killed under load.
 # It needs only Go. Like the gate, it skips the packages that have passed with the same inputs, and repeats a flaky test.
 #
-# PARLEY_MUTANT=NAME injects a fault of internal/mutant, to see whether these tests notice it.
+# PARLEY_MUTANT=NAME injects a fault of internal/base/mutant, to see whether these tests notice it.
 # With --packages, it only prints the packages, which `make macos-vet` checks.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go}
 
-packages=(./wal ./engine ./logs ./tiering/... ./internal/rules ./chat ./gateway ./rest ./node ./internal/cluster/replica ./internal/test/sim)
+packages=(./wal ./engine ./logs ./tiering/... ./internal/chat/rules ./internal/chat ./gateway ./internal/rest ./node ./internal/cluster/replica ./internal/test/sim)
 flags=(-short -vet=off -timeout 30m) # make test-all runs vet
 
 if [ "${1-}" = --packages ]; then
@@ -20,8 +20,8 @@ fi
 [ "$(uname)" != Darwin ] || export TMPDIR=/tmp
 
 if [ -n "${PARLEY_MUTANT-}" ]; then
-	grep -qF "Name = \"$PARLEY_MUTANT\"" internal/mutant/*.go || {
-		echo "internal/mutant has no fault named \"$PARLEY_MUTANT\"" >&2
+	grep -qF "Name = \"$PARLEY_MUTANT\"" internal/base/mutant/*.go || {
+		echo "internal/base/mutant has no fault named \"$PARLEY_MUTANT\"" >&2
 		exit 2
 	}
 	flags+=(-tags mutants -count=1 -failfast)

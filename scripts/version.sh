@@ -8,7 +8,7 @@ cd "$(dirname "$0")/.."
 
 # Each entry is FILE, a sed address, and an expression for the text before the version. A new package adds its manifest here.
 places=(
-	'internal/release/version.go||^const Number = "'
+	'internal/base/release/version.go||^const Number = "'
 	'deploy/helm/Chart.yaml||^version: '
 	'deploy/helm/Chart.yaml||^appVersion: '
 	'clients/server/node/package.json|1,9|"version": "'

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/base/durable"
 )
 
 // Begin makes a folder with a log that holds nothing and goes on at next, for a copy of

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 )
 
 // identify notes which file has f's name now. Only the operating system's files have an identity.

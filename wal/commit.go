@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/parleychat/parley/internal/invariant"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/invariant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // step is what one piece of the work behind the callers came to.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/elastic"
+	"github.com/parleychat/parley/internal/base/walsize"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
@@ -28,7 +28,7 @@ func openElastic(t *testing.T, fs vfs.FS, dir string, idle time.Duration, o Opti
 	t.Helper()
 	l = elasticLog{t: t, ready: make(chan struct{}, 1)}
 	o.FileSize, o.FilesMax, o.SealAfter, o.Logger = 4<<20, 64, time.Millisecond, slog.New(slog.DiscardHandler)
-	o.Elastic = &elastic.Log{IdleAfter: idle, Ready: func() {
+	o.Elastic = &walsize.Log{IdleAfter: idle, Ready: func() {
 		select {
 		case l.ready <- struct{}{}:
 		default:

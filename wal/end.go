@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 )
 
 // markEvery is how far the end mark may lag within a file while the log is busy.

@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 )
 
 func TestLostNewestFile(t *testing.T) {

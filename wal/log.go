@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/elastic"
+	"github.com/parleychat/parley/internal/base/walsize"
 )
 
 // Log is an open log. Its methods may be called from any goroutine; those that
@@ -58,7 +58,7 @@ type Log struct {
 	stats    Stats
 	slow     slow
 	stuck    bool // the preparer is at the limit on files, or has failed
-	sizer    elastic.Sizer
+	sizer    walsize.Sizer
 	waiting  int // the largest batch that an elastic log has refused since it rotated
 
 	shortWrite time.Duration // moving average; see slowWrite

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/parleychat/parley/internal/elastic"
+	"github.com/parleychat/parley/internal/base/walsize"
 )
 
 // Options tune a log. The zero value is ready for production, but for From: whoever calls
@@ -23,7 +23,7 @@ type Options struct {
 	FirstFileSize int
 
 	// Elastic, which a cluster node sets, makes FileSize only the largest size. It is ignored with Retain.
-	Elastic *elastic.Log
+	Elastic *walsize.Log
 
 	// FilesMax bounds the files that hold records not yet trimmed, together
 	// with those kept for recycling. When all are in use and the last is full,

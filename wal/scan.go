@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 )
 
 // Scan reads the log in a folder without changing anything there and passes

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/parleychat/parley/internal/invariant"
+	"github.com/parleychat/parley/internal/base/invariant"
 )
 
 // An item of a binary WebSocket message; items follow each other to its end:

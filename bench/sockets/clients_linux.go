@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/parleychat/parley/internal/benchtls"
+	"github.com/parleychat/parley/bench/benchtls"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -3,7 +3,7 @@ package e2ee
 import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client/internal/card"
-	"github.com/parleychat/parley/internal/text/attached"
+	"github.com/parleychat/parley/internal/base/text/attached"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -8,12 +8,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/cluster/apikeys"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
+	"github.com/parleychat/parley/internal/verify"
 	"github.com/parleychat/parley/node"
-	"github.com/parleychat/parley/verify"
 )
 
 func (w *world) deleteConversation(key string, id parley.ConversationID) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mls"
-	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/mls/mlswire"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley/internal/mls"
-	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/mls/mlswire"
 	"github.com/parleychat/parley/wire"
 )
 

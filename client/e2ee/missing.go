@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/mls"
-	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/mls/mlswire"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/client/internal/card"
-	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/mls/mlswire"
 	"github.com/parleychat/parley/wire"
 )
 

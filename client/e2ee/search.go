@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/mls/mlswire"
 	"github.com/parleychat/parley/wire"
 )
 

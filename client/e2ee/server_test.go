@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/internal/layer"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"

@@ -14,7 +14,7 @@ import (
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/internal/archive"
 	"github.com/parleychat/parley/internal/mls"
-	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/mls/mlswire"
 )
 
 // Status is this device's view of an encrypted conversation.

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/test/leak"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"

@@ -19,5 +19,5 @@ export function notices() {
   const found = new Map();
   for (const name of ["age-encryption", "linkify-it", "markdown-it"]) collect(found, name);
   const packages = [...found].map(([name, license]) => `\n${"=".repeat(80)}\n${name} (npm)\n\n${license}\n`);
-  return readFileSync(at("../../mls/THIRD_PARTY_NOTICES"), "utf8") + packages.join("");
+  return readFileSync(at("../mls/crate/THIRD_PARTY_NOTICES"), "utf8") + packages.join("");
 }

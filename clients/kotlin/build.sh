@@ -29,7 +29,7 @@ link_libraries() {
 	xargs -d '\n' ls <<<"$libraries" >/dev/null 2>&1
 }
 
-mls_inputs=(build.sh maven.sh pom.xml mls/pom.xml ../../internal/mls/mls.wasm ../../mls/THIRD_PARTY_NOTICES)
+mls_inputs=(build.sh maven.sh pom.xml mls/pom.xml ../../internal/mls/mls.wasm ../mls/crate/THIRD_PARTY_NOTICES)
 mls=$(hash_of "${mls_inputs[@]}")
 jvm=$(hash_of "${mls_inputs[@]}" jvm/pom.xml jvm/src common generated/*/kotlin)
 if ! { restore mls "$mls" && restore jvm "$jvm" && link_libraries; }; then

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/text/encoding/htmlindex"
 
-	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // importFlags are the flags of "parley admin import".

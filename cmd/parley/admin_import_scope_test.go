@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 func TestImportResumesWithoutTheReadScope(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/internal/base/text/textfile"
 	"github.com/parleychat/parley/internal/migrate"
 	"github.com/parleychat/parley/internal/migrate/export"
 	"github.com/parleychat/parley/internal/migrate/source"
-	"github.com/parleychat/parley/internal/text/textfile"
 )
 
 const fileHeadersVariable = "PARLEY_FILE_HEADERS"

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 // adminClient runs "parley admin" commands against a server.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/backup/encrypted"
+	"github.com/parleychat/parley/internal/base/config"
 )
 
 const backupKeyFlag = "backup-key-file"

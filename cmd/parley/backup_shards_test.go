@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/base/child"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/tiering/object"

@@ -19,10 +19,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/e2ee"
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 )
 
 // chatFlags are the flags of `parley chat`.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 func TestChatDescribesCalls(t *testing.T) {

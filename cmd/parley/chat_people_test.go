@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 )
 
 // clientTLSFlags are the TLS settings for a server that Parley connects to.

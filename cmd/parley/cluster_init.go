@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/internal/base/memory"
 	"github.com/parleychat/parley/internal/cluster/convert"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/memory"
 	"github.com/parleychat/parley/tiering/object"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/parleychat/parley/internal/cluster/lost"
+	"github.com/parleychat/parley/internal/cluster/diverged"
 )
 
 func clusterLostCommand() *cobra.Command {
@@ -30,7 +30,7 @@ later. Set --since to the time of the snapshot to which the disk was rolled back
 			}
 			out := json.NewEncoder(cmd.OutOrStdout())
 			logger := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-			return lost.Read(cmd.Context(), args[0], since, logger, func(m lost.Message) error { return out.Encode(m) })
+			return diverged.Read(cmd.Context(), args[0], since, logger, func(m diverged.Message) error { return out.Encode(m) })
 		},
 	}
 	cmd.Flags().StringVar(&from, "since", "", "print only the messages from this `time` on, in RFC 3339 (default: all)")

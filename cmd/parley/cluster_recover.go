@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/parleychat/parley/internal/cluster/recovery"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/recovery/coordinator"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // recoverTimeout is the default --timeout. A leader answers only when it has repeated its erasures.
@@ -19,7 +19,7 @@ const recoverTimeout = 10 * time.Minute
 
 func clusterRecoverCommand() *cobra.Command {
 	var t clusterTool
-	var o recovery.Options
+	var o coordinator.Options
 	all, confirm := false, false
 	cmd := &cobra.Command{
 		Use:   "recover (SHARD... | --all)",
@@ -70,8 +70,8 @@ consumers get a gap. If the command is interrupted, run it again. See docs/opera
 	})
 }
 
-func (t *clusterTool) recoverShards(ctx context.Context, o recovery.Options, confirm bool) error {
-	p, err := recovery.Prepare(ctx, o)
+func (t *clusterTool) recoverShards(ctx context.Context, o coordinator.Options, confirm bool) error {
+	p, err := coordinator.Prepare(ctx, o)
 	switch {
 	case err != nil:
 		return err
@@ -97,12 +97,12 @@ func (t *clusterTool) recoverShards(ctx context.Context, o recovery.Options, con
 		fmt.Fprintf(&text, "warning: %s\n", warning)
 	}
 	return t.print(struct {
-		*recovery.Plan
-		recovery.Outcome
+		*coordinator.Plan
+		coordinator.Outcome
 	}{p, out}, "%sdone; \"parley cluster status\" shows when all copies are back. Make a backup now.\n", &text)
 }
 
-func describeRecovery(p *recovery.Plan) string {
+func describeRecovery(p *coordinator.Plan) string {
 	var text strings.Builder
 	for _, l := range p.Shards {
 		fmt.Fprintf(&text, "Shard %d (partitions %v) ", l.From, l.Range)
@@ -149,7 +149,7 @@ Never repeated: deletions of messages by their authors.
 	return text.String()
 }
 
-func describeSource(s recovery.Source) string {
+func describeSource(s coordinator.Source) string {
 	var facts []string
 	if s.Entry != 0 {
 		facts = append(facts, fmt.Sprintf("entry %d of term %d", s.Entry, s.Term))

@@ -6,7 +6,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // metaRequest is an idempotent JSON request to the leader of a shard, by default the meta shard.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // shards returns the map of the cluster that s describes, or nil if it has only one shard.

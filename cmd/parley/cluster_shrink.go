@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/internal/base/config"
 	"github.com/parleychat/parley/internal/cluster/resize"
-	"github.com/parleychat/parley/internal/config"
 )
 
 func clusterShrinkCommand() *cobra.Command {

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/parleychat/parley/demo"
+	"github.com/parleychat/parley/cmd/parley/demo"
 	"github.com/parleychat/parley/node"
 )
 

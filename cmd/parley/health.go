@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/base/config"
 	"github.com/parleychat/parley/node"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/base/config"
 )
 
 // Titles of the flag groups of the server commands.

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/base/config"
 )
 
 var updateDocs = flag.Bool("update", false, "regenerate docs/reference/cli.md and docs/reference/configuration.md")

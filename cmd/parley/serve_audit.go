@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/parleychat/parley/internal/rest"
 	"github.com/parleychat/parley/node"
-	"github.com/parleychat/parley/rest"
 )
 
 // auditFlags are those of the audit log.

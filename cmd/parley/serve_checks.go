@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/base/text/textfile"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // checkAuth checks the flags that choose how tokens are verified.

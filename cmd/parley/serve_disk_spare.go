@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 const spareName = "SPARE"

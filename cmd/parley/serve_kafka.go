@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/base/config"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 	"github.com/parleychat/parley/node"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley/gateway"
-	"github.com/parleychat/parley/internal/cgroup"
-	"github.com/parleychat/parley/internal/memory"
+	"github.com/parleychat/parley/internal/base/cgroup"
+	"github.com/parleychat/parley/internal/base/memory"
 	"github.com/parleychat/parley/node"
 )
 

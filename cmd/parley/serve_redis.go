@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
-	"github.com/parleychat/parley/internal/text/textfile"
-	"github.com/parleychat/parley/presence"
+	"github.com/parleychat/parley/internal/base/config"
+	"github.com/parleychat/parley/internal/base/text/textfile"
+	"github.com/parleychat/parley/internal/leader/presence"
 )
 
 // redisFlags are the Redis settings that presence.RedisOptions does not take as they are.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/leader/presence"
+	"github.com/parleychat/parley/internal/test/redistest"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/presence"
 )
 
 func TestRedisAddresses(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 )
 
 // The settings that the nodes of a cluster compare. Each node has its own of the others, or takes them from the log.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/access/oidcrelay"
 	"github.com/parleychat/parley/node"
 )

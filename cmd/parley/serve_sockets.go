@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley/gateway"
-	"github.com/parleychat/parley/internal/memory"
+	"github.com/parleychat/parley/internal/base/memory"
 )
 
 const (

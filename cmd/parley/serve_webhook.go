@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/base/config"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 	"github.com/parleychat/parley/internal/events/webhook"
-	"github.com/parleychat/parley/internal/text/textfile"
 	"github.com/parleychat/parley/node"
 )
 

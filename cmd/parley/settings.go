@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/base/config"
 )
 
 // configurable gives a server command the --config and logging flags, and makes it

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/base/config"
 )
 
 // filterSettings select everything when they are absent. An empty value, such as an unset shell variable or a list whose

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/parleychat/parley/internal/config"
+	"github.com/parleychat/parley/internal/base/config"
 )
 
 // A log batch may take a quarter of a head.

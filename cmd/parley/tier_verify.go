@@ -16,10 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/internal/verify"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
-	"github.com/parleychat/parley/verify"
 )
 
 func tierVerifyCommand(data *string) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )

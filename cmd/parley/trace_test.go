@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 // traced is what `parley trace` prints.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/parleychat/parley/internal/release"
+	"github.com/parleychat/parley/internal/base/release"
 )
 
 // buildVersion is set by release builds: -ldflags "-X main.buildVersion=v1.2.3".

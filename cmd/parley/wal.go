@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wal"
 )
 

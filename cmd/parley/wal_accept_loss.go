@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 
-	"github.com/parleychat/parley/internal/salvage"
+	"github.com/parleychat/parley/internal/backup/walrepair"
 )
 
 func walAcceptLossCommand() *cobra.Command {
@@ -33,7 +33,7 @@ clients compare their messages with its own. Without --confirm, nothing is chang
 			if err := checkOwner(args[0], "wal accept-loss "+args[0]); err != nil {
 				return err
 			}
-			r, err := salvage.Log(vfs.Default, args[0], confirm)
+			r, err := walrepair.Log(vfs.Default, args[0], confirm)
 			if err != nil {
 				return err
 			}

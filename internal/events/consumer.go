@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Sink receives the events of a consumer, one batch at a time and in order.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // A cursor is a version (1), an incarnation (8) and a position (8), in base64.

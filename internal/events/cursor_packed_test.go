@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // randomComposite has a shard for each partition, at positions that differ by up to spread.

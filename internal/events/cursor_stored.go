@@ -12,7 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // With thousands of shards even a packed cursor is too long for proxies. Shard 0 then stores the

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/internal/text/attached"
+	"github.com/parleychat/parley/internal/base/text/attached"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // encoder writes the CloudEvents of one batch into one buffer.

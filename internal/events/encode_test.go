@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 var userObject = regexp.MustCompile(`\{"id":"[-0-9a-f]{36}"(?:,"user":"(\w+)")?\}`)

@@ -3,7 +3,7 @@
 // docs/reference/events.md has the schema.
 package events
 
-import "github.com/parleychat/parley/chat"
+import "github.com/parleychat/parley/internal/chat"
 
 // Event is a change that is ready to be published. Its slices are valid as long as its batch.
 type Event struct {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // composite is the cursor of several shards. Each entry holds from its partition up to the next

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Types is a set of the event types 1 to 32. The calls between nodes fix its

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // After a restore, an epoch begins where events were lost, so only a later cursor needs a gap. After a

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Reminders returns the consumer that causes a conversation.unread event when a member has left a message

@@ -24,9 +24,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/events/hook"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/badge"
 	"github.com/parleychat/parley/internal/leader/calls"
@@ -35,7 +34,9 @@ import (
 	"github.com/parleychat/parley/internal/leader/encryption"
 	"github.com/parleychat/parley/internal/leader/expiry"
 	"github.com/parleychat/parley/internal/leader/forward"
+	"github.com/parleychat/parley/internal/leader/hook"
 	"github.com/parleychat/parley/internal/leader/lastseen"
+	"github.com/parleychat/parley/internal/leader/livekit"
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/purge"
 	"github.com/parleychat/parley/internal/leader/request"
@@ -43,11 +44,10 @@ import (
 	"github.com/parleychat/parley/internal/leader/send"
 	"github.com/parleychat/parley/internal/leader/status"
 	"github.com/parleychat/parley/internal/leader/streaming"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/livekit"
-	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/routing/runs"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -112,7 +112,7 @@ type Leader struct {
 	Audience    *deliver.Audience
 	Badges      *badge.Cache
 	Files       *attach.Files
-	Scans       *usecase.Scans
+	Scans       *actions.Scans
 	Expirer     *expiry.Expirer
 	Keys        *encryption.Keys
 	Groups      *encryption.Groups
@@ -166,7 +166,7 @@ func Start(o Options) *Leader {
 	l.Watches = watch.NewTable(l.Status, o.WatchesMax, o.WatchedMax)
 	l.Audience = deliver.NewAudience(o.Sockets.Online, o.FollowersMax)
 	l.Badges = badge.NewCache(s, o.Sockets, o.BadgesMax)
-	l.Scans = usecase.NewScans(o.Pool.Workers)
+	l.Scans = actions.NewScans(o.Pool.Workers)
 	l.Files = attach.Start(o.Media, s, l.Pool, l.Scans, o.Logger)
 	l.Expirer = &expiry.Expirer{Service: s, Pool: l.Pool, Release: l.Files.Release, Every: o.ExpireEvery, Logger: o.Logger}
 	l.Keys = encryption.StartKeys(s, sockets, l.Pool, o.Logger)

@@ -5,8 +5,8 @@ import (
 	"net/http"
 
 	"github.com/parleychat/parley/clients/server/admin"
-	"github.com/parleychat/parley/internal/importer"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // changesMax is the server's limit for one request.

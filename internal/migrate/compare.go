@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/clients/server/admin"
-	"github.com/parleychat/parley/internal/importer"
-	"github.com/parleychat/parley/internal/importer/digest"
+	"github.com/parleychat/parley/internal/base/digest"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 const pageSize = 100

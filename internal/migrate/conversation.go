@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley/clients/server/admin"
-	"github.com/parleychat/parley/internal/importer"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // deferredMax is the length up to which a history is stored at its turn, while other conversations of its members wait.

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley/clients/server/admin"
-	"github.com/parleychat/parley/internal/importer"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // workers is how many conversations load concurrently, so that they share the server's disk writes.

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley/clients/server/admin"
-	"github.com/parleychat/parley/internal/importer"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // pending is a message to store.

@@ -18,11 +18,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	chatservice "github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/clients/server/admin"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	chatservice "github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/test/mlstest"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/wire"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley/clients/server/admin"
+	"github.com/parleychat/parley/internal/base/text/textcut"
 	"github.com/parleychat/parley/internal/migrate/export"
-	"github.com/parleychat/parley/internal/text/textcut"
 )
 
 // uploadsMax is the server's default limit on one user's concurrent uploads.

@@ -1,4 +1,4 @@
-// Package mls runs OpenMLS, compiled to WebAssembly from the crate in mls/, without cgo.
+// Package mls runs OpenMLS, compiled to WebAssembly from the crate in clients/mls/crate, without cgo.
 //
 // An Instance holds the keys of one device and does no I/O. Its state is a set of opaque records
 // in scopes: DeviceScope, and one for each conversation. The caller loads a scope before using
@@ -43,7 +43,7 @@ var (
 	ErrTrap = errors.New("MLS module trapped")
 )
 
-// statuses is indexed by the first byte of a response. See mls/src/error.rs.
+// statuses is indexed by the first byte of a response. See clients/mls/crate/src/error.rs.
 var statuses = [...]error{nil, ErrInvalid, ErrNoGroup, ErrWrongEpoch, ErrReplay, ErrNoUser, ErrState, ErrCorrupt}
 
 // FS holds the module, as mls.wasm.
@@ -134,7 +134,7 @@ func (m *Instance) Close() error {
 	return m.module.Close(context.Background())
 }
 
-// call runs one operation. mls/src/abi.rs describes requests and responses.
+// call runs one operation. clients/mls/crate/src/abi.rs describes requests and responses.
 func (m *Instance) call(op string, scope parley.ConversationID, now time.Time, args ...[]byte) (*fields, error) {
 	if m.trap != nil {
 		return &fields{}, m.trap

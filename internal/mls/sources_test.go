@@ -15,7 +15,7 @@ import (
 func TestModuleMatchesSources(t *testing.T) {
 	root := os.DirFS("../..")
 	names := []string{"internal/mls/mls.wasm", "scripts/mls.sh"}
-	check(fs.WalkDir(root, "mls", func(name string, _ fs.DirEntry, err error) error {
+	check(fs.WalkDir(root, "clients/mls/crate", func(name string, _ fs.DirEntry, err error) error {
 		switch base := path.Base(name); {
 		case base == "target":
 			return fs.SkipDir

@@ -3,7 +3,7 @@ package object_test
 import (
 	"testing"
 
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/leak"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }

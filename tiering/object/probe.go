@@ -10,7 +10,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/parleychat/parley/internal/config/awskeys"
+	"github.com/parleychat/parley/internal/base/awskeys"
 )
 
 // probeTimeout limits a probe. Probes bypass Retry, so that they report an outage instead of

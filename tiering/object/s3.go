@@ -18,7 +18,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
-	"github.com/parleychat/parley/internal/config/awskeys"
+	"github.com/parleychat/parley/internal/base/awskeys"
 )
 
 // S3 keeps objects in a bucket of Amazon S3, or of a server that speaks its protocol. Retry

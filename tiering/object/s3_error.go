@@ -10,7 +10,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"github.com/parleychat/parley/internal/config/awskeys"
+	"github.com/parleychat/parley/internal/base/awskeys"
 )
 
 // failed makes one of the package's errors of what the library returned.

@@ -3,7 +3,7 @@ package segment
 import (
 	"sync"
 
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 )
 
 // carryMax is the space before a window for the start of a block that the previous window ended in.
@@ -11,7 +11,7 @@ const carryMax = 128 << 10
 
 // readAhead reads a scan's next window into buffer B while the scan uses buffer A.
 type readAhead struct {
-	buffers *direct.Pair
+	buffers *directio.Pair
 	reading sync.WaitGroup
 	to      int64 // the end of the window in B, once reading is done; 0 if there is none
 }
@@ -52,11 +52,11 @@ func (a *readAhead) fill(s *scan, at, size int64) error {
 // scan returns a scan of a part of an input. A long one reads ahead if the merge may use other goroutines.
 func (m *merge) scan(r *Reader, from, limit int64) scan {
 	s := scan{r: r, limit: limit, pace: m.pace}
-	if _, local := r.file.(*direct.Reader); local && limit-from < direct.LongFile {
+	if _, local := r.file.(*directio.Reader); local && limit-from < directio.LongFile {
 		s.step = scanSize / 4 // a merge of many small segments has a buffer for each
 	}
-	if m.concurrent && limit-from >= direct.LongFile {
-		s.ahead = &readAhead{buffers: direct.NewPair()}
+	if m.concurrent && limit-from >= directio.LongFile {
+		s.ahead = &readAhead{buffers: directio.NewPair()}
 		m.ahead = append(m.ahead, s.ahead)
 	}
 	return s

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 )
 
 // badByte fails the reads that include an offset.
@@ -24,7 +24,7 @@ func (f badByte) ReadAt(b []byte, off int64) error {
 	return f.source.ReadAt(b, off)
 }
 
-// The files are on a real disk, and long enough for the buffers of direct.Pair on both sides.
+// The files are on a real disk, and long enough for the buffers of directio.Pair on both sides.
 func TestMergeReadsAhead(t *testing.T) {
 	rng, dir := rand.New(rand.NewPCG(1, 2)), t.TempDir()
 	run := testRun{Run: Run{First: 1}}
@@ -36,7 +36,7 @@ func TestMergeReadsAhead(t *testing.T) {
 	}
 	want := testSegment{runs: []testRun{run}}
 	from, to := filepath.Join(dir, "from"), filepath.Join(dir, "to")
-	if info := write(t, vfs.Default, from, 1, 1, want, WriterOptions{}); info.Size < direct.LongFile+2*scanSize {
+	if info := write(t, vfs.Default, from, 1, 1, want, WriterOptions{}); info.Size < directio.LongFile+2*scanSize {
 		t.Fatalf("the input has only %d bytes", info.Size)
 	}
 	if err := mergeFiles(vfs.Default, to, 1, 1, WriterOptions{}, MergeOptions{Concurrency: 2}, from); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 )
 
 // openDiverged opens a segment whose bytes on the disk and in the page cache can differ. The kernel keeps those of one
@@ -23,11 +23,11 @@ func openDiverged(t *testing.T, disk, cached []byte) *Reader {
 	r, err := OpenWith(vfs.Default, path, ReaderOptions{Cache: NewBlockCache(16 << 20)})
 	noError(t, err)
 	t.Cleanup(func() { noError(t, r.Close()) })
-	if !r.file.(*direct.Reader).IsDirect() {
+	if !r.file.(*directio.Reader).IsDirect() {
 		t.Skip("the temporary directory has no direct I/O")
 	}
 	noError(t, r.cached.Close())
-	r.cached = direct.OpenCached(path + ".cached")
+	r.cached = directio.OpenCached(path + ".cached")
 	return r
 }
 

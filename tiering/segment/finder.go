@@ -3,13 +3,13 @@ package segment
 import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 )
 
 // Finder finds rows in many segments at the same time. It is used by the goroutine
 // that made it.
 type Finder struct {
-	queue *direct.Queue
+	queue *directio.Queue
 	asked []asked
 }
 
@@ -25,7 +25,7 @@ type asked struct {
 // one. Where there is no io_uring, width goroutines read; with a width of 1 nobody but
 // the caller ever does. Else he keeps his thread until Close.
 func NewFinder(fs vfs.FS, depth, width int) *Finder {
-	return &Finder{queue: direct.NewQueue(fs, depth, width)}
+	return &Finder{queue: directio.NewQueue(fs, depth, width)}
 }
 
 // HasRing reports whether one call of the kernel does the reads (io_uring).
@@ -70,7 +70,7 @@ func (f *Finder) Run(found func(n int, image []byte, ok bool, err error)) {
 const directBatchMin = 32
 
 // rowFile returns the descriptor for one row of a batch.
-func (r *Reader) rowFile(batch int) *direct.Reader {
+func (r *Reader) rowFile(batch int) *directio.Reader {
 	started := r.rowsStarted.Load() > 0
 	if started {
 		r.rowsStarted.Add(-1)
@@ -78,7 +78,7 @@ func (r *Reader) rowFile(batch int) *direct.Reader {
 	if r.cached != nil && (started || batch < directBatchMin) {
 		return r.cached
 	}
-	return r.file.(*direct.Reader) // only local segments have rows
+	return r.file.(*directio.Reader) // only local segments have rows
 }
 
 // find looks for the row in its block, which was read with an error or none.

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 )
 
 // rowReadMax bounds one read of Rows, but for a block that is larger; rowGapMax
@@ -18,7 +18,7 @@ const (
 )
 
 // rowBuffers holds aligned memory for reads of row blocks.
-var rowBuffers = sync.Pool{New: func() any { b := direct.Buffer(rowReadMax); return &b }}
+var rowBuffers = sync.Pool{New: func() any { b := directio.Buffer(rowReadMax); return &b }}
 
 // Row appends the image of a conversation's row to buf[:0]. It reports false if
 // the segment has none. It costs one read of 4 KiB, or of more if the row is
@@ -106,7 +106,7 @@ func (s *rowSpan) fill(from, to int64, later []Key) error {
 		to = max(to, at+size)
 	}
 	if int64(len(s.buf)) < to-from {
-		s.buf = direct.Buffer(int(to - from))
+		s.buf = directio.Buffer(int(to - from))
 	}
 	s.from, s.to = 0, 0
 	if err := s.r.readAt(s.buf[:to-from], from); err != nil {

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/invariant"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/invariant"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // MergeOptions says how a merge goes about its work.

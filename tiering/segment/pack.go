@@ -12,7 +12,7 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/parleychat/parley/internal/invariant"
+	"github.com/parleychat/parley/internal/base/invariant"
 )
 
 // packer compresses columns; it is one writer's. Snappy's encoder finds what

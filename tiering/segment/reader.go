@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 )
 
 // Reader reads one segment. Its methods may be called from any goroutine until
@@ -31,12 +31,12 @@ type Reader struct {
 	charged    int64  // to the cache, for short blocks
 
 	// cached is the same file through the page cache, or nil. Scans, merges and verification never use it.
-	cached *direct.Reader
+	cached *directio.Reader
 	// rowsStarted estimates the reads that CachedRow has started and no Finder has finished. A direct read would repeat them.
 	rowsStarted atomic.Int64
 }
 
-// source is where the bytes of a segment are, as direct.Reader reads them.
+// source is where the bytes of a segment are, as directio.Reader reads them.
 type source interface {
 	ReadAt(b []byte, off int64) error
 	Size() int64
@@ -66,13 +66,13 @@ func Open(fs vfs.FS, path string) (*Reader, error) {
 // OpenWith reads the footer, the indexes and the filter of a segment. It returns
 // ErrCorrupt for a file that is not whole, or of another version.
 func OpenWith(fs vfs.FS, path string, o ReaderOptions) (*Reader, error) {
-	f, err := direct.Open(fs, path)
+	f, err := directio.Open(fs, path)
 	if err != nil {
 		return nil, fmt.Errorf("segment: open: %w", err)
 	}
 	r, err := openSource(fs.PathBase(path), f, o)
 	if err == nil && o.Cache != nil && f.IsDirect() {
-		r.cached = direct.OpenCached(path)
+		r.cached = directio.OpenCached(path)
 	}
 	return r, err
 }
@@ -176,7 +176,7 @@ func (r *Reader) load() error {
 	if size < headerSize+footerSize {
 		return r.corrupt(size, "file too short (%d bytes)", size)
 	}
-	head := direct.Buffer(headerSize)
+	head := directio.Buffer(headerSize)
 	if err := r.readAt(head, 0); err != nil {
 		return err
 	}

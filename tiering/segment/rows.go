@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/invariant"
+	"github.com/parleychat/parley/internal/base/invariant"
 )
 
 // Row appends the row of a conversation, whose image means nothing to this

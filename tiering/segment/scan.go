@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"iter"
 
-	"github.com/parleychat/parley/internal/direct"
+	"github.com/parleychat/parley/internal/base/directio"
 )
 
 // scanSize is how much is read at once by who reads a file from end to end.
@@ -40,14 +40,14 @@ func (s *scan) fill(at, size int64) error {
 }
 
 func (s *scan) read(at, size int64) error {
-	from := at &^ (direct.Align - 1)
+	from := at &^ (directio.Align - 1)
 	step := cmp.Or(s.step, scanSize)
-	to := min(max(from+step, (at+size+direct.Align-1)&^(direct.Align-1)), s.limit)
+	to := min(max(from+step, (at+size+directio.Align-1)&^(directio.Align-1)), s.limit)
 	if s.buf == nil {
-		s.buf = direct.Buffer(int(min(step, to-from)))
+		s.buf = directio.Buffer(int(min(step, to-from)))
 	}
 	if int64(len(s.buf)) < to-from {
-		s.buf = direct.Buffer(int(to - from))
+		s.buf = directio.Buffer(int(to - from))
 	}
 	s.from, s.to = 0, 0
 	if s.pace != nil {

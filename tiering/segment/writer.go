@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/direct"
-	"github.com/parleychat/parley/internal/invariant"
+	"github.com/parleychat/parley/internal/base/directio"
+	"github.com/parleychat/parley/internal/base/invariant"
 )
 
 // WriterOptions says how a segment is written. The zero value is for a flush.
@@ -23,7 +23,7 @@ type WriterOptions struct {
 // Writer writes one segment: first all rows, then all runs with their messages.
 // It is used from one goroutine.
 type Writer struct {
-	out  *direct.Writer
+	out  *directio.Writer
 	name string
 	info Info
 
@@ -57,7 +57,7 @@ func Create(fs vfs.FS, path string, id, first uint64, o WriterOptions) (*Writer,
 	if o.Compress {
 		w.pending[0].pack = newPacker()
 	}
-	out, err := direct.Create(fs, path)
+	out, err := directio.Create(fs, path)
 	if err != nil {
 		return nil, fmt.Errorf("segment: create: %w", err)
 	}

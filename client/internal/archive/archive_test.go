@@ -12,7 +12,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/leak"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"github.com/parleychat/parley/internal/text/textlink"
+	"github.com/parleychat/parley/internal/base/text/textlink"
 )
 
 // Link is the type of a link preview's card.

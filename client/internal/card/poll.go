@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/text/plain"
+	"github.com/parleychat/parley/internal/base/text/plain"
 )
 
 // Poll is the type of a card that takes votes.

@@ -43,7 +43,7 @@ const codeOrWord = /```[^]*?```|`[^`\n]+`|https?:\/\/[\w./?=&#%:+~-]*|[a-z\d\u00
 /** More of a URL. Punctuation and formatting markers alone are not. */
 const continuation = /^[.,;:!?*_~'(]*[\p{L}\p{N}/#%&=+@$-]/u;
 
-/** Reports whether a URL is a whole link of the text, outside code. The Go package internal/text/textlink has the same rules. */
+/** Reports whether a URL is a whole link of the text, outside code. The Go package internal/base/text/textlink has the same rules. */
 export function hasLink(text: string, url: string): boolean {
   const endsWithHost = /^\w+:\/\/[^/?#]+$/.test(url);
   const occurs = (written: string, starts: RegExp) =>

@@ -1,4 +1,4 @@
-// The matcher of internal/text/match. wire/testdata/search-vectors.json has the expected results.
+// The matcher of internal/base/text/match. wire/testdata/search-vectors.json has the expected results.
 import { ParleyError } from "./errors.js";
 import type { MatchRange } from "./search-api.js";
 

@@ -66,7 +66,7 @@ test(
 );
 
 test("a preview needs its whole link, outside code", () => {
-  const json = readFileSync(`${process.env.PARLEY_JS}../../internal/text/textlink/testdata/link-vectors.json`, "utf8");
+  const json = readFileSync(`${process.env.PARLEY_JS}../../internal/base/text/textlink/testdata/link-vectors.json`, "utf8");
   for (const { url, ...texts } of JSON.parse(json) as { url: string; with: string[]; without: string[] }[]) {
     const hasPreview = (text: string) => linkPreviewOf({ type: "link", url }, text.replaceAll("URL", url));
     assert.deepEqual([...texts.with, ...texts.without].filter(hasPreview), texts.with);

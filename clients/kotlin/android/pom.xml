@@ -78,7 +78,7 @@
       <resource><directory>../common/src/main/resources</directory></resource>
       <resource><directory>../generated/main/resources</directory></resource>
       <resource>
-        <directory>../../../mls</directory>
+        <directory>../../mls/crate</directory>
         <includes><include>THIRD_PARTY_NOTICES</include></includes>
         <targetPath>META-INF/parley-mls</targetPath>
       </resource>

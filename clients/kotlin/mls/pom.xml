@@ -25,7 +25,7 @@
   <build>
     <resources>
       <resource>
-        <directory>../../../mls</directory>
+        <directory>../../mls/crate</directory>
         <includes><include>THIRD_PARTY_NOTICES</include></includes>
         <targetPath>META-INF/parley-mls</targetPath>
       </resource>

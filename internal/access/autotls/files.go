@@ -17,7 +17,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/base/durable"
 )
 
 // File returns the path of the PEM file with the private key and the certificate chain. One rename replaces both.

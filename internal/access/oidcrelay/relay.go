@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 func TestRelayPassesOnlyAPagesGrantsAndHidesTheSecret(t *testing.T) {

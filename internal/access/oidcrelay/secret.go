@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 )
 
 var (

@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/rest"
+	"github.com/parleychat/parley/internal/rest"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 // keysTimeout limits how long a request for API keys is retried.

@@ -10,9 +10,9 @@ import (
 	"net/url"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // keysPath is where the leader lists (GET), adds (POST) and revokes (DELETE ?id=) API keys.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // Request is an idempotent JSON request to the leader of a shard.

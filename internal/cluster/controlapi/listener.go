@@ -4,7 +4,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/parleychat/parley/internal/cluster/mux"
+	"github.com/parleychat/parley/internal/shard/mux"
 )
 
 // Listener accepts connections from this process.

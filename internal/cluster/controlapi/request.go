@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
 )
 
 const (

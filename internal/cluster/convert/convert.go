@@ -14,14 +14,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/base/logend"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -136,7 +136,7 @@ func (c *Config) convert(ctx context.Context, e *engine.Engine) error {
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}
-	values, err := shared.Import(ctx, c.Data, c.Media, func(_, _ int, done, total int64) { c.Progress("uploading attachments", done, total) })
+	values, err := valuestore.Import(ctx, c.Data, c.Media, func(_, _ int, done, total int64) { c.Progress("uploading attachments", done, total) })
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}
@@ -209,7 +209,7 @@ func (c *Config) finish(e *engine.Engine) (*Result, error) {
 			"to found a new cluster from it, back it up, restore the backup, and convert the restored directory",
 			c.Data, members.Cluster, c.Addresses[0]), err)
 	}
-	if err := errors.Join(shared.Adopt(e, c.Data, false, c.Logger), backup.ForgetLog(vfs.Default, c.Data)); err != nil {
+	if err := errors.Join(valuestore.Adopt(e, c.Data, false, c.Logger), backup.ForgetLog(vfs.Default, c.Data)); err != nil {
 		return nil, err
 	}
 	return &Result{

@@ -11,13 +11,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/base/durable"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // refound makes this node the only member of every restored shard. It invites nobody, because the
@@ -69,7 +69,7 @@ func (c *Config) refound(ctx context.Context) (*Result, error) {
 func (c *Config) checkRecords(ctx context.Context, e *engine.Engine) (err error) {
 	records := filepath.Join(c.Data, "media.tmp")
 	defer func() { err = errors.Join(err, os.RemoveAll(records)) }()
-	if err := errors.Join(os.RemoveAll(records), media.Export(shared.ReaderOf(e), vfs.Default, records)); err != nil {
+	if err := errors.Join(os.RemoveAll(records), media.Export(valuestore.ReaderOf(e), vfs.Default, records)); err != nil {
 		return err
 	}
 	attachments, err := media.NewConversion(vfs.Default, records, c.Media)

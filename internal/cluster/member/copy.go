@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/parleychat/parley/internal/base/mutant"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/mutant"
 )
 
 // ErrCopy is the error of Start for a data directory that may be older than what its node has acknowledged.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

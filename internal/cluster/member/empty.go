@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Empty reports whether the node has no store and has joined no cluster.

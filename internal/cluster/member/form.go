@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 const formInterval = 100 * time.Millisecond

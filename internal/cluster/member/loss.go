@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Loss names an event after which the cluster needs a new incarnation. It is the incarnation in which
@@ -27,7 +27,7 @@ type storedLosses struct {
 	Copy    Loss   `json:"copy,omitempty"`    // the data directory is a copy that may be outdated
 }
 
-// losses is the part of a Host that remembers what clients must learn. Package survivor tells them.
+// losses is the part of a Host that remembers what clients must learn. Package participant tells them.
 type losses struct {
 	data     *dataDirectory
 	reported chan struct{}

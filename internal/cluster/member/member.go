@@ -15,11 +15,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/base/logend"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Member is a node's replica of one shard. Its methods may be called from any goroutine.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // A node with a new address claims its members' places from all nodes that it reaches; see

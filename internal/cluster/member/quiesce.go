@@ -3,7 +3,7 @@ package member
 import (
 	"context"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // quiesce implements peer.ServerOptions.Quiesce.

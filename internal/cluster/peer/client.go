@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // retryInterval is the pause before a request is repeated, unless the leader changes earlier.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 const (

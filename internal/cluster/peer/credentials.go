@@ -17,8 +17,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 )
 
 // The files of a credentials directory, named as in a Kubernetes TLS secret. Only Renew needs

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Loss says how a client has lost nodes. A higher value is a stronger sign that the fault is in the client's own network.

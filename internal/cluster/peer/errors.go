@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/release"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/release"
 )
 
 // Why a connection is refused. Each needs an operator, and is logged on both sides.

@@ -17,10 +17,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/release"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/release"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 const magic = "PRLYPEER"

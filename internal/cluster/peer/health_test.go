@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func threeVoters() *Status {

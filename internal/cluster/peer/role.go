@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/handover"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard/handover"
 )
 
 // role is the listener of the leader role's HTTP server in one term.

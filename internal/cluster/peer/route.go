@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // When the link to a node breaks while a third node still reaches both ends, that one relays the

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/release"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/release"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/memnet"
 	"github.com/parleychat/parley/internal/test/testenv"
 )

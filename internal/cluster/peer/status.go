@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/clock"
+	"github.com/parleychat/parley/internal/base/clock"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Status is the state of a shard as one node sees it.

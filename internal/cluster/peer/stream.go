@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/oneshot"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/oneshot"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // stream sends the raft messages of all shards to one address, and reconnects as needed.

@@ -6,9 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/oneshot"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/oneshot"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/strict"
 )
 

@@ -7,9 +7,9 @@ import (
 	"net"
 	"sync"
 
-	"github.com/parleychat/parley/internal/cluster/mux"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/mux"
 )
 
 // forStreams is the purpose of the one connection that carries a client's streams to all leaders of a node.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Scope says which replicas a status request concerns.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // The methods of this file answer from the views that the client has received, without a request.

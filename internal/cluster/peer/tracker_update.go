@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A view costs the tracker only as much as the shards that it names. All functions of this file

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // view is what a node knows about the shards whose replicas it runs.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // ReplicasMax limits the replicas of a shard. A move needs room for one more.

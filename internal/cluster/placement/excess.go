@@ -3,7 +3,7 @@ package placement
 import (
 	"fmt"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A cluster has far too many shards if it has more than both its nodes and its load explain.

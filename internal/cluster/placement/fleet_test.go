@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // founded returns the first plan of a cluster in three zones, and the state that it starts from.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A voter gets its replica of a child, or at least its ID there, from its replica of the parent. A

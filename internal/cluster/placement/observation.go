@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Observation is the cluster at one time.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Peers is the Cluster that a client of the cluster ports reaches.

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // regionsKey is the key of the Regions in the table. They are not part of the plan, from which releases up to 0.4.0 would drop them.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // RepairStatus says what self-repair is doing, and why it does no more.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Job is a move that self-repair has begun. A shard has at most one. It is stored, because a shard

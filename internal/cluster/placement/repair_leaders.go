@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // returnAfter is how long a replica in the preferred region must be able to lead before it is asked to,

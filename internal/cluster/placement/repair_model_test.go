@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // model is a cluster without raft or goroutines. A node that is invited votes an observation later.

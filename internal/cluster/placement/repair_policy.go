@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Situation is all that self-repair decides by, besides the time and what it has seen before.

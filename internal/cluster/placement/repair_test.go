@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/values"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

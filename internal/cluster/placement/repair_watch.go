@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // hears reports whether a member's replica runs and reaches its leader.

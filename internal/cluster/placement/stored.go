@@ -8,7 +8,7 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // packed is the stored form of a plan whose JSON is too large for a log entry. Release 0.2.0 takes

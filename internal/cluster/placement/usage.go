@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 const (

@@ -3,7 +3,7 @@ package replica
 import (
 	"slices"
 
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // How long a new leader waits before it takes commands: for the clocks of voters that it has not

@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A leader is confirmed when a majority of its voters is still in its term at some time after the

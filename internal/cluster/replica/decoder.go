@@ -3,7 +3,7 @@ package replica
 import (
 	"bytes"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Decoder decodes the messages of one connection. An idle member repeats its report until it rests,

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/oneshot"
+	"github.com/parleychat/parley/internal/base/oneshot"
 )
 
 // feeder queues what the engine is to be given, so that raft never waits for the engine. The

@@ -12,8 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/clock"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // fleet is many groups of three voters on some nodes, in manual mode with empty stores in memory.

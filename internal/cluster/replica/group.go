@@ -18,10 +18,10 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/clock"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/elastic"
-	"github.com/parleychat/parley/internal/oneshot"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/base/oneshot"
+	"github.com/parleychat/parley/internal/base/walsize"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -218,7 +218,7 @@ func (g *Group) open(fs vfs.FS, data string) (err error) {
 	g.random = mathrand.New(mathrand.NewPCG(uint64(seed), 0)) //nolint:gosec // timeouts
 	err = s.open(cut, wal.Options{
 		Commit: func(w wal.Group) { s.committed(w); g.signal() }, Failed: g.stop,
-		Elastic:  &elastic.Log{Ready: g.signal, IdleAfter: logIdleAfter},
+		Elastic:  &walsize.Log{Ready: g.signal, IdleAfter: logIdleAfter},
 		Buffered: g.opts.Buffered, Manual: g.opts.Manual, Random: g.opts.Random, Logger: g.opts.Logger,
 	})
 	if err != nil {

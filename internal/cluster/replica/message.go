@@ -8,7 +8,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/parleychat/parley/internal/cluster/clock"
+	"github.com/parleychat/parley/internal/base/clock"
 )
 
 // Transport carries messages between members. It may drop, delay, repeat and reorder them.

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/clock"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // BeatInterval is how often a Node ticks, and sends a beat to each node with which it shares a group.

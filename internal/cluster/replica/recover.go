@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // A forced recovery replaces a group by a new one, whose only member is a survivor under a new ID.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // peer is what is known of another node.

@@ -3,8 +3,8 @@ package replica
 import (
 	"go.etcd.io/raft/v3"
 
-	"github.com/parleychat/parley/internal/cluster/clock"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // A member is calm when it has a leader, nothing to do, and has not changed for calmTicks. It says

@@ -14,8 +14,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/base/mutant"
 )
 
 // A split makes the upper half of a group's partitions a new group, the child, with the same

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func (f *fleet) mustShrink(n int, retired, readmitted []string) {

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // ErrDown is the error of Shrink if a shard has no reachable leader, and Cluster.Size shows that no node

@@ -9,15 +9,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // secretsPath is where every leader serves the secrets, as a JSON object of replicated values.
@@ -46,9 +46,9 @@ func (f *Files) InUse() bool { return f.inUse.Load() }
 func (f *Files) Adopt(id shard.ID, e *engine.Engine) error {
 	return f.adopt(func() error {
 		if id == shard.Meta {
-			return shared.Adopt(e, f.Data, f.Dev, f.Logger)
+			return valuestore.Adopt(e, f.Data, f.Dev, f.Logger)
 		}
-		return shared.WriteSecrets(engine.ValuesOf(e).Get, f.Data, f.Dev)
+		return valuestore.WriteSecrets(engine.ValuesOf(e).Get, f.Data, f.Dev)
 	})
 }
 
@@ -68,12 +68,12 @@ func Serve(mux *http.ServeMux, table values.Reader) {
 	mux.HandleFunc("GET "+secretsPath, func(w http.ResponseWriter, _ *http.Request) {
 		found := make(map[string][]byte)
 		for _, name := range []string{push.VAPIDKeyFile, auth.DevelopmentKeyFile} {
-			value, err := table.Get(shared.SecretPrefix + name)
+			value, err := table.Get(valuestore.SecretPrefix + name)
 			if err != nil {
 				controlapi.Unavailable(w, err.Error())
 				return
 			}
-			found[shared.SecretPrefix+name] = value
+			found[valuestore.SecretPrefix+name] = value
 		}
 		_ = json.NewEncoder(w).Encode(found) // the node asks again
 	})
@@ -97,7 +97,7 @@ func (f *Files) Fetch(ctx context.Context, host *member.Host) error {
 			continue
 		}
 		get := func(key string) ([]byte, error) { return found[key], nil }
-		if err := f.adopt(func() error { return shared.WriteSecrets(get, f.Data, f.Dev) }); err != nil {
+		if err := f.adopt(func() error { return valuestore.WriteSecrets(get, f.Data, f.Dev) }); err != nil {
 			return err
 		}
 	}

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/term"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // followPath makes a leader read the settings of shard 0 at once.

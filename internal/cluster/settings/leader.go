@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/term"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // bodyMax limits the JSON object of the settings.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Path is where the leader serves the cluster's settings: a JSON object whose keys are

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // archiveUses asks a shard which of some archive objects it reads.

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/parleychat/parley/internal/cluster/peer"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Calls carries the calls of a node's leaders, and answers those for the whole node. It

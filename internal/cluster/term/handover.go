@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/handover"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/handover"
 )
 
 // A planned change of leader waits so long for what is in flight. Together they are shorter than a request for a transfer.

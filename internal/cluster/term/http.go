@@ -9,9 +9,9 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/handover"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/handover"
 )
 
 // ServeHTTP implements http.Handler.

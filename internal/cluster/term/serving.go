@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Layers are the services that a node runs while it leads a shard.
@@ -39,7 +39,7 @@ type Start func(*Serving) (*chat.Service, Layers, error)
 type Serving struct {
 	// Set before Start is called.
 	Term    *Term
-	Table   *shared.Table
+	Table   *valuestore.Table
 	Peers   *shard.Peers
 	Context context.Context // ends when the layers stop
 	Logger  *slog.Logger    // names the shard, unless that is shard 0
@@ -60,7 +60,7 @@ type Serving struct {
 
 func (t *Term) start(layers Start) (s *Serving, err error) {
 	e := t.Store.Engine()
-	s = &Serving{Term: t, Table: shared.NewTable(e, t.Term), Logger: t.options.Logger}
+	s = &Serving{Term: t, Table: valuestore.NewTable(e, t.Term), Logger: t.options.Logger}
 	s.Peers = t.options.Calls.lead(engine.Owned(e), e.Partitions())
 	s.Context, s.cancel = context.WithCancel(t.Context)
 	if t.Store.ID != shard.Meta {

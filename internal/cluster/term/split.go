@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
 )
 
 // split serves peer.SplitPath.
@@ -36,7 +36,7 @@ func (s *Serving) split(w http.ResponseWriter, r *http.Request) {
 // commitSplit returns when the outcome is known or the term is over, so the next layers never
 // start with a range that is about to change.
 func (t *Term) commitSplit(at parley.PartitionID) error {
-	table := shared.NewTable(t.Store.Engine(), t.Term)
+	table := valuestore.NewTable(t.Store.Engine(), t.Term)
 	defer table.Close()
 	if err := chat.PrepareSplit(t.Store.Service, table); err != nil {
 		return err

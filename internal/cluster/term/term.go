@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/cluster/values"
-	"github.com/parleychat/parley/internal/handover"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/handover"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // Options are what a term needs of its node.
@@ -79,7 +79,7 @@ func (t *Term) Group() *replica.Group { return t.options.Group() }
 func (t *Term) Run(layers Start, serve func(http.Handler)) {
 	t.Store.led.Store(t.Term)
 	if t.Store.ID == shard.Meta {
-		table := shared.NewTable(t.Store.Engine(), t.Term) // it lasts for the whole term, also through splits
+		table := valuestore.NewTable(t.Store.Engine(), t.Term) // it lasts for the whole term, also through splits
 		defer table.Close()
 		if err := t.startPlacement(table); err != nil {
 			t.fail(err)

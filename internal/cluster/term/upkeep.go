@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Rules returns the rules version to enable: the newest that all members know and that

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/internal/test/kafkatest"

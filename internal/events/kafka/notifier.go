@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // A backlog is read no faster than the local queue drains, because a full queue drops notifications.

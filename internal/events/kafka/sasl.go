@@ -19,7 +19,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
-	"github.com/parleychat/parley/internal/config/awskeys"
+	"github.com/parleychat/parley/internal/base/awskeys"
 )
 
 // mechanism returns nil without SASL.

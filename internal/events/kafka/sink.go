@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/events"
 )
 

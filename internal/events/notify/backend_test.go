@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 func TestNoticeIsNotifiedToBothUsers(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // cause is what may have made a user's notification obsolete, apart from the deletion of a message.

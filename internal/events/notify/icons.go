@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A user's home remembers the badge that their phones were sent last. An interval after anything

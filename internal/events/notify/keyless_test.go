@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/test/mlstest"
 )
 
 func TestUsersWithoutKeysAreNotifiedOfEncryption(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Any shard can change a user's badge, and send it to their phones. It then informs their home.

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // The defaults of Options.

@@ -7,9 +7,9 @@ import (
 	"unicode"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/text/plain"
+	"github.com/parleychat/parley/internal/base/text/textcut"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/text/plain"
-	"github.com/parleychat/parley/internal/text/textcut"
 )
 
 // The limits, in characters, keep a payload below the providers' 4 KB even if JSON escapes

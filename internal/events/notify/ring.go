@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // CallConsumer describes the consumer that rings devices. It waits for no grace period, and ignores
@@ -20,7 +20,7 @@ import (
 func (p *Planner) CallConsumer() events.Consumer {
 	return events.Consumer{
 		Name: "notifications-calls", Sink: ringSink{p}, Filter: events.FilterOf(chat.CallStarted), Raw: true, BackoffMax: time.Second,
-		Redo: usecase.RingTime + redoMargin, Finish: p.finishRings, // the next leader must end the rings of this one
+		Redo: actions.RingTime + redoMargin, Finish: p.finishRings, // the next leader must end the rings of this one
 	}
 }
 
@@ -38,7 +38,7 @@ func (p ringSink) Publish(ctx context.Context, b *events.Batch) error {
 	defer p.unlock()
 	for i := range b.Events {
 		e := &b.Events[i].Change
-		if e.Type != chat.CallStarted || p.opts.Now().Sub(time.UnixMicro(e.Time)) > 2*usecase.RingTime {
+		if e.Type != chat.CallStarted || p.opts.Now().Sub(time.UnixMicro(e.Time)) > 2*actions.RingTime {
 			continue
 		}
 		users, err := p.recipients.Members(ctx, nil, e.Tenant, e.Conversation, 0)
@@ -91,10 +91,10 @@ func (p ringSink) ring(ctx context.Context, who parley.Identity, e *chat.Change)
 		return err
 	}
 	now := p.opts.Now()
-	left, err := usecase.RingLeft(ctx, p.service, who, &m, now)
+	left, err := actions.RingLeft(ctx, p.service, who, &m, now)
 	rung := left > 0
 	if !rung && err == nil && e.Time < p.rings.since.UnixMicro() { // an earlier leader may have started the ringing
-		rung, err = usecase.IsRung(ctx, p.service, who, &m, now)
+		rung, err = actions.IsRung(ctx, p.service, who, &m, now)
 	}
 	if !rung || len(p.rings.all) >= ringsMax {
 		return err

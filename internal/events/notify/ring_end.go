@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 const (
@@ -69,7 +69,7 @@ func (p *Planner) stepRings(ctx context.Context) (time.Duration, error) {
 	p.shards.fetch(ctx, users)
 	var ended []slot
 	for r, cause := range over {
-		if err := p.endRing(ctx, r, cause); err == nil || began.Sub(r.until) > usecase.RingTime { // a home that is down is asked again
+		if err := p.endRing(ctx, r, cause); err == nil || began.Sub(r.until) > actions.RingTime { // a home that is down is asked again
 			p.skip(ctx, err, r.conversation)
 			ended = append(ended, slot{r.who.User, r.conversation})
 		}
@@ -105,7 +105,7 @@ func (p *Planner) causeOfEnd(ctx context.Context, r *ring) string {
 	m, err := p.service.CallMessage(ctx, r.who, r.conversation, parley.Seq(r.content.Seq))
 	call, now, rung := rules.CallStateOf(&m.Amended), p.opts.Now(), false
 	if err == nil {
-		rung, err = usecase.IsRung(ctx, p.service, r.who, &m, now)
+		rung, err = actions.IsRung(ctx, p.service, r.who, &m, now)
 	}
 	switch {
 	case err != nil && !isGone(err) && now.Before(r.until):
@@ -116,7 +116,7 @@ func (p *Planner) causeOfEnd(ctx context.Context, r *ring) string {
 		return push.RingDeclined
 	case !rung:
 		return push.RingEnded
-	case call.Moved && now.Before(r.until) && now.Sub(time.UnixMicro(call.Ended)) < usecase.RingGap:
+	case call.Moved && now.Before(r.until) && now.Sub(time.UnixMicro(call.Ended)) < actions.RingGap:
 		return "" // the successor's ring takes its place
 	case !call.Open() || !now.Before(r.until):
 		return push.RingMissed

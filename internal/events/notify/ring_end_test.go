@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/events"
-	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // ringing is a call from ann that rings on bob's phone and browser.
@@ -64,7 +64,7 @@ func TestOnePushEndsEachRing(t *testing.T) {
 		"answer":  {func(w *ringing) { w.answer(rules.AnswerJoined) }, "clear 1, badge 1", "ann | Call answered"},
 		"decline": {func(w *ringing) { w.answer(rules.AnswerDeclined) }, "clear 1, badge 1", "ann | Call declined"},
 		"hang-up": {(*ringing).hangUp, missed, missed},
-		"timeout": {func(w *ringing) { w.ahead.Add(int64(usecase.RingTime)) }, missed, missed},
+		"timeout": {func(w *ringing) { w.ahead.Add(int64(actions.RingTime)) }, missed, missed},
 		"deletion": {
 			func(w *ringing) { w.check(w.Delete(t.Context(), w.ann.Identity, w.c, w.seq)) }, "clear 1, badge 0", "ann | Call ended",
 		},

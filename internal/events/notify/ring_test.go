@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/events"
-	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 func TestWhoseDevicesRing(t *testing.T) {
@@ -37,7 +37,7 @@ func TestWhoseDevicesRing(t *testing.T) {
 	}
 	publish()
 	for _, n := range w.queued {
-		if n.Content.Call != "video" || n.Content.RingMs == 0 || n.Content.Badge != 1 || time.Until(n.Expires) > usecase.RingTime {
+		if n.Content.Call != "video" || n.Content.RingMs == 0 || n.Content.Badge != 1 || time.Until(n.Expires) > actions.RingTime {
 			t.Errorf("the notification is %+v", n)
 		}
 	}

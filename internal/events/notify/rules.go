@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // burstMax is how many of a job's newest messages are read.

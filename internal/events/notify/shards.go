@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // With several shards, a conversation's shard plans its notifications. Once per turn it asks the

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/expiring"
+	"github.com/parleychat/parley/internal/base/expiring"
 )
 
 // slot is where a user's devices show the notification of a conversation.

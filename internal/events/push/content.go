@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/parleychat/parley/internal/text/textcut"
+	"github.com/parleychat/parley/internal/base/text/textcut"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/test/pushtest"
 )
 
 func file(t *testing.T, text string) string {

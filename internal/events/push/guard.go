@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/parleychat/parley/internal/access/publicaddr"
+	"github.com/parleychat/parley/internal/base/publicaddr"
 )
 
 var (

@@ -17,7 +17,7 @@ import (
 
 	webpush "github.com/SherClockHolmes/webpush-go"
 
-	"github.com/parleychat/parley/internal/access/publicaddr"
+	"github.com/parleychat/parley/internal/base/publicaddr"
 )
 
 const (

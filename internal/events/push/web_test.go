@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/test/pushtest"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

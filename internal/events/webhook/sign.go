@@ -13,7 +13,7 @@ import (
 
 	standard "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"github.com/parleychat/parley/internal/text/textfile"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 )
 
 const (

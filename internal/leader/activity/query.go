@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // Query selects the conversations that pass all of its filters.

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // watch collects the conversations that become active.

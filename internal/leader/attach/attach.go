@@ -11,12 +11,12 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/fair"
-	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/base/fair"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/yield"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // Store keeps the files; see cluster.Media.
@@ -39,7 +39,7 @@ type Files struct {
 	service *chat.Service
 	groups  chat.Groups
 	pool    *work.Pool
-	scans   *usecase.Scans
+	scans   *actions.Scans
 	logger  *slog.Logger
 
 	forwards fair.Places[parley.UserID] // workers that are copying a file
@@ -47,7 +47,7 @@ type Files struct {
 }
 
 // Start returns the files of a store, which may be nil, and sweeps it until the pool closes.
-func Start(store Store, s *chat.Service, pool *work.Pool, scans *usecase.Scans, logger *slog.Logger) *Files {
+func Start(store Store, s *chat.Service, pool *work.Pool, scans *actions.Scans, logger *slog.Logger) *Files {
 	f := &Files{store: store, service: s, groups: chat.Groups{Service: s}, pool: pool, scans: scans, logger: logger}
 	if store == nil {
 		return f

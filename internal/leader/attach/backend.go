@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // unmetered is implemented by a Store that can skip the uploader's daily quota.

@@ -8,9 +8,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // oneUpload is a store with one unsent upload.

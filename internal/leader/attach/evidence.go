@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // heldTimeout limits how long a deletion waits for the shard of the reports. The file is then left to a sweep.

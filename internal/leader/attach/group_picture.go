@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // The uploaded picture of a group or channel is a file of that conversation. It is kept, and its

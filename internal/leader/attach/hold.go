@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // beforeHolds runs a deletion that asks shown about one file after another. Once that has called a file unreferenced, no

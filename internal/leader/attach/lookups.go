@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 )
 
 // lookupWait is how long a worker waits for another's search. Without a limit, one long search could occupy all workers.

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // An uploaded profile picture is a file without a conversation. It is kept, and can be

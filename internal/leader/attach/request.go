@@ -8,7 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/wire"
 )
 

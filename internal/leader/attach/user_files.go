@@ -6,12 +6,12 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/userfile"
-	"github.com/parleychat/parley/internal/yield"
-	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/internal/media"
+	"github.com/parleychat/parley/internal/media/userfile"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"maps"
 
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 // RecordKeys records how the API keys differ from those in the index. It compares, because "parley key"

@@ -16,8 +16,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Log is the audit log of one shard during one term. It is safe for concurrent use.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // pageUsersMax is the number of users at which a page ends, because each needs a lookup.

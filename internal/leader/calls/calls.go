@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/expiring"
+	"github.com/parleychat/parley/internal/base/expiring"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/leader/livekit"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/livekit"
-	"github.com/parleychat/parley/internal/yield"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -41,7 +41,7 @@ func TestAnswerAtTheTimeout(t *testing.T) {
 	w := newWorld(t, parley.Direct)
 	for _, first := range []string{"poll", "answer", "either"} {
 		seq, _ := w.call(w.ann)
-		w.pollAfter(usecase.RingTime - time.Second)
+		w.pollAfter(actions.RingTime - time.Second)
 		equal(t, "ring time", w.do(w.bob, check, seq).RingMs, 1000)
 		w.clock.Add(int64(time.Second))
 		var poll sync.WaitGroup
@@ -231,7 +231,7 @@ func TestBlockedCallerRingsOnlyForThemselves(t *testing.T) {
 	w.ok(err)
 	equal(t, "the blocker's call", st.Call(), 0)
 	w.refused(w.bob, check, seq, parley.BadRequest)
-	w.pollAfter(usecase.RingTime - time.Second)
+	w.pollAfter(actions.RingTime - time.Second)
 	w.expect(seq, rules.PhaseRinging)
 	w.pollAfter(time.Second)
 	w.expect(seq, rules.PhaseMissed)

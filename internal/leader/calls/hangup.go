@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 func (r *request) decline(ctx context.Context, c *call) error {

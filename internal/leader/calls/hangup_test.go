@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // With Redis, LiveKit goes on listing the participants of a node that has crashed. Here they simply stay connected.

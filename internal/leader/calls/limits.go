@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/access/ratelimit"
-	"github.com/parleychat/parley/internal/expiring"
-	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/base/expiring"
+	"github.com/parleychat/parley/internal/base/ratelimit"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 const (
@@ -50,7 +50,7 @@ func callees(caller parley.UserID, row rules.Conversation) (members []rules.Memb
 		if m := row.Place(i); m.Role() != 0 && m.User() != caller {
 			members = append(members, m)
 		}
-		if len(members)+1 >= usecase.QuietMembers {
+		if len(members)+1 >= actions.QuietMembers {
 			return nil
 		}
 	}
@@ -114,7 +114,7 @@ func (r *request) countRings(ctx context.Context) {
 	for _, callee := range callees(r.who.User, r.member.Row) {
 		key, now := pairKey(r.who.User, callee.User()), r.opts.Now()
 		if r.ringWait(ctx, callee) > 0 {
-			r.opts.Service.CallState().Unrung.Set(r.id.member(callee.User()), r.id.seq, now, 2*usecase.RingTime)
+			r.opts.Service.CallState().Unrung.Set(r.id.member(callee.User()), r.id.seq, now, 2*actions.RingTime)
 			continue
 		}
 		r.limits.unanswered.Take(key, 1, now)

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/notify"
 	"github.com/parleychat/parley/internal/events/push"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -85,7 +85,7 @@ func (p *phones) shouldRing(who parley.Identity) bool {
 func (p *phones) hasJustMoved(seq uint64) bool {
 	c, err := p.w.x.load(p.w.ctx, parley.Identity{}, p.w.id(seq))
 	p.w.ok(err)
-	return c.Moved && p.w.now().Sub(time.UnixMicro(c.Ended)) < usecase.RingGap
+	return c.Moved && p.w.now().Sub(time.UnixMicro(c.Ended)) < actions.RingGap
 }
 
 // verify checks that the closed apps ring exactly while the open ones do, apart from the gap of a move.

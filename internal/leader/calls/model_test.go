@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/leader/usecase"
-	"github.com/parleychat/parley/internal/livekit/livekittest"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
+	"github.com/parleychat/parley/internal/test/livekittest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -207,7 +207,7 @@ func (m *model) tick() {
 		m.ok(err)
 		limit := emptyTime
 		if c.Phase == rules.PhaseRinging {
-			limit = usecase.RingTime
+			limit = actions.RingTime
 		}
 		equal(m.t, "a call of fewer than two goes on", m.now().Sub(m.company) > limit, false)
 	}

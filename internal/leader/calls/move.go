@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/callstate"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/callstate"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 const (

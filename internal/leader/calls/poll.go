@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 const (
@@ -119,7 +119,7 @@ func (x *Switchboard) poll(ctx context.Context, r *room, surveyed bool) error {
 // outcome returns the value that would end an open call, and whether it is due.
 func (x *Switchboard) outcome(ctx context.Context, r *room, c *call, row rules.Conversation) (final rules.Call, due bool) {
 	final, now, active := x.finished(c), x.opts.Now(), c.Phase == rules.PhaseActive
-	unanswered := !active && now.Sub(time.UnixMicro(c.Started)) >= usecase.RingTime
+	unanswered := !active && now.Sub(time.UnixMicro(c.Started)) >= actions.RingTime
 	if unanswered || row.Controls().Frozen {
 		return final, true
 	}

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -280,7 +280,7 @@ func (r *request) check(ctx context.Context, c *call, busy bool) (*wire.CallStat
 		}
 	}
 	r.grantPass(c)
-	left, err := usecase.RingLeft(ctx, r.opts.Service, r.who, &c.message, now)
+	left, err := actions.RingLeft(ctx, r.opts.Service, r.who, &c.message, now)
 	status := c.status()
 	status.RingMs = uint32(left.Milliseconds())
 	if c.Phase == rules.PhaseRinging && c.id.conversation.IsDirect() {

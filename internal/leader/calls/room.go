@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/callstate"
+	"github.com/parleychat/parley/internal/chat/callstate"
 )
 
 // callID names the message of a call.

@@ -11,11 +11,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
+	"github.com/parleychat/parley/internal/leader/livekit"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/livekit"
-	"github.com/parleychat/parley/internal/livekit/livekittest"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/test/livekittest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )

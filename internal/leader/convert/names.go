@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Encoder makes wire messages, in which users are named by their subjects. It never waits.

@@ -7,8 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -79,7 +79,7 @@ func Edit(q *wire.Edit) (c parley.ConversationID, to chat.Revision, err error) {
 		to.Card = new(strings.Clone(*q.Card))
 	}
 	to.IsText = len(q.Data) == 0
-	to.Body, err = usecase.EditedBody(q.Text, q.Data)
+	to.Body, err = actions.EditedBody(q.Text, q.Data)
 	return c, to, err
 }
 

@@ -2,7 +2,7 @@ package convert
 
 import (
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/registry"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/routing/registry"
+	"github.com/parleychat/parley/internal/routing/runs"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/routing/runs"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/expiring"
+	"github.com/parleychat/parley/internal/base/expiring"
 )
 
 const (

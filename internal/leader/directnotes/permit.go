@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/userfile"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/media/userfile"
 )
 
 // channel names the two ends of direct notes.

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/userfile"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/media/userfile"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/yield"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/userfile"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/media/userfile"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/userfile"
+	"github.com/parleychat/parley/internal/media/userfile"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/requests"
+	"github.com/parleychat/parley/internal/routing/requests"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
 

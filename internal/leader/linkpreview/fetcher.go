@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/fair"
+	"github.com/parleychat/parley/internal/base/fair"
 )
 
 const (

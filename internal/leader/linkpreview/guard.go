@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/net/idna"
 
-	"github.com/parleychat/parley/internal/access/publicaddr"
+	"github.com/parleychat/parley/internal/base/publicaddr"
 )
 
 const urlMax = 2048

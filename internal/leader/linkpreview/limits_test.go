@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/fair"
+	"github.com/parleychat/parley/internal/base/fair"
 )
 
 func allocatedBy(f func()) uint64 {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/leak"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }

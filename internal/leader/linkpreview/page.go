@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/net/html"
 
-	"github.com/parleychat/parley/internal/text/textcut"
+	"github.com/parleychat/parley/internal/base/text/textcut"
 )
 
 const (

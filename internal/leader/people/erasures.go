@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/work"
 )
 

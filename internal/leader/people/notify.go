@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/status"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/wire"

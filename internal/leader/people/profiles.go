@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/convert"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
@@ -24,11 +24,11 @@ type Profiles struct {
 	Options
 	presence *Presence
 	pictures Pictures
-	scans    *usecase.Scans
+	scans    *actions.Scans
 }
 
 // NewProfiles returns the profile handlers.
-func NewProfiles(presence *Presence, pictures Pictures, scans *usecase.Scans) *Profiles {
+func NewProfiles(presence *Presence, pictures Pictures, scans *actions.Scans) *Profiles {
 	return &Profiles{presence.Options, presence, pictures, scans}
 }
 
@@ -93,7 +93,7 @@ func (p *Profiles) HandleSearchUsers(ctx context.Context, j *work.Job) (*wire.Se
 // HandleSetProfile is the work.Handler of a request to change the user's profile.
 func (p *Profiles) HandleSetProfile(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.SetProfile
-	newName, err := usecase.OwnName(p.Service, j.Who, q.Name)
+	newName, err := actions.OwnName(p.Service, j.Who, q.Name)
 	if err != nil {
 		return nil, err
 	}

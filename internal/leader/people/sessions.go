@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/readonly"
 	"github.com/parleychat/parley/internal/access/tokenid"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // The reports of a tenant are on one shard, and the copies of each author's messages on another.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/convert"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
@@ -20,7 +20,7 @@ func (h conversations) HandleControl(ctx context.Context, j *work.Job) (*wire.Se
 
 func (h conversations) HandleSilence(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.Silence
-	u, err := usecase.User(h.service, j.Who.Tenant, q.User)
+	u, err := actions.User(h.service, j.Who.Tenant, q.User)
 	if err != nil {
 		return nil, err
 	}

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/people"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -86,7 +86,7 @@ func (h conversations) HandleState(ctx context.Context, j *work.Job) (_ *wire.Se
 func (h conversations) HandleCreate(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q, who := j.Request.Create, j.Who
 	n := chat.Creation{Kind: convert.CreatedKind(q), Title: q.Title, Metadata: q.Metadata, Key: q.Key, OpenHistory: q.OpenHistory}
-	c, err := usecase.Create(ctx, h.service, who, n, q.Peer, q.Members)
+	c, err := actions.Create(ctx, h.service, who, n, q.Peer, q.Members)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (h conversations) HandleCreate(ctx context.Context, j *work.Job) (*wire.Ser
 
 func (h conversations) HandleBlock(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q, who := j.Request.Block, j.Who
-	u, err := usecase.User(h.service, who.Tenant, q.User)
+	u, err := actions.User(h.service, who.Tenant, q.User)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func (h conversations) HandleChangeMembers(ctx context.Context, j *work.Job) (*w
 		return nil, err
 	}
 	if len(added) > 0 {
-		if err := usecase.Add(ctx, h.service, who, c, added, q.ShareHistory); err != nil {
+		if err := actions.Add(ctx, h.service, who, c, added, q.ShareHistory); err != nil {
 			return nil, err
 		}
 	}
@@ -167,7 +167,7 @@ func (h conversations) HandleSetRole(ctx context.Context, j *work.Job) (*wire.Se
 	if q.Role < wire.Role_ROLE_MEMBER || q.Role > wire.Role_ROLE_OWNER {
 		return nil, fmt.Errorf("%w: invalid role %d", parley.BadRequest, q.Role)
 	}
-	u, err := usecase.User(h.service, who.Tenant, q.User)
+	u, err := actions.User(h.service, who.Tenant, q.User)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (h conversations) HandleRename(ctx context.Context, j *work.Job) (*wire.Ser
 
 func (h conversations) HandleDescribe(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.Describe
-	to := usecase.Settings{Description: q.Description, Picture: q.Picture, Metadata: q.Metadata, Timer: q.Timer, Encrypt: q.Encrypt}
+	to := actions.Settings{Description: q.Description, Picture: q.Picture, Metadata: q.Metadata, Timer: q.Timer, Encrypt: q.Encrypt}
 	if q.Policy != nil {
 		to.Policy = new(convert.Policy(q.Policy))
 	}
@@ -193,14 +193,14 @@ func (h conversations) HandleDescribe(ctx context.Context, j *work.Job) (*wire.S
 
 func (h conversations) HandlePrefer(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.Prefer
-	to := usecase.Preferences{Unread: q.MarkUnread, Archived: q.Archive, Pinned: q.Pin}
+	to := actions.Preferences{Unread: q.MarkUnread, Archived: q.Archive, Pinned: q.Pin}
 	if q.MuteUntil != nil {
 		to.MutedUntil = &time.Time{}
 		if *q.MuteUntil > 0 {
 			*to.MutedUntil = time.UnixMicro(*q.MuteUntil)
 		}
 	}
-	if to == (usecase.Preferences{}) {
+	if to == (actions.Preferences{}) {
 		return nil, fmt.Errorf("%w: request sets no preference", parley.BadRequest)
 	}
 	return work.Done(to.Apply(ctx, h.service, j.Who, j.Conversation))

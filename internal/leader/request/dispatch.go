@@ -7,8 +7,9 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/access/readonly"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/badge"
 	"github.com/parleychat/parley/internal/leader/calls"
@@ -18,9 +19,8 @@ import (
 	"github.com/parleychat/parley/internal/leader/encryption"
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/streaming"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/requests"
+	"github.com/parleychat/parley/internal/routing/requests"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -30,7 +30,7 @@ type Options struct {
 	Replies  *work.Replier
 	Pool     *work.Pool
 	Searches *work.Pool // see SearchPool
-	Scans    *usecase.Scans
+	Scans    *actions.Scans
 	Audience *deliver.Audience
 	Badges   *badge.Cache
 	Files    *attach.Files

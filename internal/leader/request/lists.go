@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/base/text/textcut"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/leader/badge"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/deliver"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/text/textcut"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/convert"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
@@ -16,7 +16,7 @@ import (
 // messages handles the requests that read or change stored messages.
 type messages struct {
 	service *chat.Service
-	scans   *usecase.Scans
+	scans   *actions.Scans
 	files   *attach.Files
 }
 
@@ -26,7 +26,7 @@ const pageBytesMax = 128 << 10
 
 func (h messages) HandleHistory(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q, who, c := j.Request.History, j.Who, j.Conversation
-	want := usecase.OpenRange(max(q.From, 1), q.To)
+	want := actions.OpenRange(max(q.From, 1), q.To)
 	if q.TimelineLimit > 0 {
 		return h.timeline(ctx, j, want)
 	}
@@ -144,7 +144,7 @@ func (h messages) HandleReact(ctx context.Context, j *work.Job) (*wire.ServerMes
 
 func (h messages) HandleAmendments(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.Amendments
-	page, err := h.service.Amendments(ctx, j.Who, j.Conversation, usecase.OpenRange(q.From, q.To), parley.Version(q.Since))
+	page, err := h.service.Amendments(ctx, j.Who, j.Conversation, actions.OpenRange(q.From, q.To), parley.Version(q.Since))
 	if err != nil {
 		return nil, err
 	}

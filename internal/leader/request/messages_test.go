@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // A shortened page has the first messages, or the last if it was read backward, and names their range.

@@ -3,7 +3,7 @@ package request
 import (
 	"sync"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // pageItems holds a page of history until it is encoded. Reusing it saves about half of the bytes that a page allocates.

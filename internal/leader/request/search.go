@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/search"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
@@ -47,7 +47,7 @@ func (h messages) HandleSearchMessages(ctx context.Context, j *work.Job) (_ *wir
 		}
 	}
 	if w.Sender != "" {
-		q.Sender, err = usecase.User(h.service, j.Who.Tenant, w.Sender)
+		q.Sender, err = actions.User(h.service, j.Who.Tenant, w.Sender)
 		if err != nil {
 			return nil, err
 		}

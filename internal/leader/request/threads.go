@@ -4,15 +4,15 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/convert"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
 
 func (h messages) HandleThread(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.Thread
-	page, err := h.service.Thread(ctx, j.Who, j.Conversation, parley.Seq(q.Root), usecase.OpenRange(q.From, q.To), int(q.Limit), q.Backward)
+	page, err := h.service.Thread(ctx, j.Who, j.Conversation, parley.Seq(q.Root), actions.OpenRange(q.From, q.To), int(q.Limit), q.Backward)
 	if err != nil {
 		return nil, err
 	}

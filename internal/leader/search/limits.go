@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/fair"
+	"github.com/parleychat/parley/internal/base/fair"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // Limits of the searches that run at once.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/text/match"
+	"github.com/parleychat/parley/internal/base/text/match"
 )
 
 func TestRequestWithoutTimeParsesOneMessage(t *testing.T) {

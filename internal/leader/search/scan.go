@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/text/match"
+	"github.com/parleychat/parley/internal/base/text/match"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // The budget of a request at one shard, besides its time.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/text/match"
+	"github.com/parleychat/parley/internal/base/text/match"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Limits of a page.

@@ -12,10 +12,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/base/text/match"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/test/strict"
-	"github.com/parleychat/parley/internal/text/match"
 )
 
 func seqs(hits []Hit) (list []parley.Seq) {

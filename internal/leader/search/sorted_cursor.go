@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // rank is a message's place in the results of a sorted search. Higher ranks come first.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/text/match"
+	"github.com/parleychat/parley/internal/base/text/match"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // singlesMax is how many candidates of a chunk are queued one by one. The others wait as one span, which keeps the queue small.

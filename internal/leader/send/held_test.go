@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/base/memory"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/memory"
 	"github.com/parleychat/parley/wire"
 )
 

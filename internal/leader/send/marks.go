@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/oneshot"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/oneshot"
-	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -12,17 +12,17 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/events/hook"
+	"github.com/parleychat/parley/internal/base/memory"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
 	"github.com/parleychat/parley/internal/leader/convert"
-	"github.com/parleychat/parley/internal/leader/usecase"
+	"github.com/parleychat/parley/internal/leader/hook"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/memory"
-	"github.com/parleychat/parley/internal/requests"
-	"github.com/parleychat/parley/internal/runs"
-	"github.com/parleychat/parley/internal/shed"
-	"github.com/parleychat/parley/internal/timing"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/routing/requests"
+	"github.com/parleychat/parley/internal/routing/runs"
+	"github.com/parleychat/parley/internal/routing/shed"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -209,7 +209,7 @@ func (p *Path) mentions(ctx context.Context, tenant parley.TenantID, subjects []
 func (p *Path) firstAnswer(ctx context.Context, who parley.Identity, d *parley.Draft, refusal error) (*wire.ServerMessage, error) {
 	first, err := chat.NewScreen(p.opts.Service).FirstReceipt(ctx, who, d, refusal)
 	if err != nil {
-		return nil, usecase.ExplainChannelSend(d.Conversation, err)
+		return nil, actions.ExplainChannelSend(d.Conversation, err)
 	}
 	p.repeats.Add(1)
 	return convert.Sent(first.Seq, first.At), nil

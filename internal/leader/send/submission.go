@@ -6,13 +6,13 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/actions"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/streaming"
-	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/rules"
-	"github.com/parleychat/parley/internal/runs"
+	"github.com/parleychat/parley/internal/routing/runs"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -200,7 +200,7 @@ func (s *submission) replyToSend(e *entry) {
 	case o.Code == parley.TooLarge && o.Expected != 0:
 		s.replies.Refuse(s.session, e.id, rules.TooLong(int(o.Expected)))
 	case o.Code == parley.NotAllowed:
-		s.replies.Refuse(s.session, e.id, usecase.ExplainChannelSend(s.batch.Draft(e.first).Conversation, o.Code))
+		s.replies.Refuse(s.session, e.id, actions.ExplainChannelSend(s.batch.Draft(e.first).Conversation, o.Code))
 	case o.Code == parley.BadRequest:
 		d := s.batch.Draft(e.first)
 		s.replies.Refuse(s.session, e.id, chat.ExplainBadSend(&d))

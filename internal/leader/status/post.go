@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A node has an inbox for each node whose leaders subscribe to its users. One poll of the inbox

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/test/shardtest"
 )
 
 var ann, bob = parley.UserID{2}, parley.UserID{3}

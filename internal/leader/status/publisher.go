@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A subscriber makes its update calls one at a time, so it receives each user's changes in

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/leader/presence"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/test/leak"
+	"github.com/parleychat/parley/internal/test/shardtest"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/presence"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // The watchers of a reply get hintBurst hints at once, and then one in each hintEvery, which is as

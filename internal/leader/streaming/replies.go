@@ -16,12 +16,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/events/hook"
-	"github.com/parleychat/parley/internal/fair"
+	"github.com/parleychat/parley/internal/base/fair"
+	"github.com/parleychat/parley/internal/base/memory"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/leader/hook"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
-	"github.com/parleychat/parley/internal/memory"
 	"github.com/parleychat/parley/wire"
 )
 

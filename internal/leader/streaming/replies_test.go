@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 func TestTextInMemoryIsLimited(t *testing.T) {

@@ -2,9 +2,9 @@ package tenants
 
 import (
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 // Users is chat.Admin.Users without the profiles. Its only error is ErrOff.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/fair"
+	"github.com/parleychat/parley/internal/base/fair"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/internal/routing/link"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/parleychat/parley/internal/memory"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/base/memory"
+	"github.com/parleychat/parley/internal/base/yield"
 )
 
 // Parking limits the memory of the jobs that have given up their workers to wait. The pools of a process share one.

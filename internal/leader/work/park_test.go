@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/base/yield"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/memory"
-	"github.com/parleychat/parley/internal/shed"
-	"github.com/parleychat/parley/internal/timing"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/base/memory"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/routing/shed"
 	"github.com/parleychat/parley/wire"
 )
 

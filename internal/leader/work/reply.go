@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/yield"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/base/yield"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/wire"
 )
 

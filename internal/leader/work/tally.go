@@ -3,7 +3,7 @@ package work
 import (
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // tallyWindow is the time over which a tally counts.

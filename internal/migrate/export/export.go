@@ -16,7 +16,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/parleychat/parley/internal/importer"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 const (

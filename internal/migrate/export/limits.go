@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/text/textcut"
+	"github.com/parleychat/parley/internal/base/text/textcut"
 )
 
 // The server's limits; see docs/reference/limits.md.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 // Mapping is a row of a user map.

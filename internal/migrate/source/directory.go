@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/internal/importer"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // directory reads Parley's own format.

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/text/encoding"
 
-	"github.com/parleychat/parley/internal/importer"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // Formats has the reader of each format.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/kyokomi/emoji/v2"
 
-	"github.com/parleychat/parley/internal/importer"
 	"github.com/parleychat/parley/internal/migrate/export"
+	"github.com/parleychat/parley/internal/migrate/importer"
 )
 
 // scalar is a JSON string or number.

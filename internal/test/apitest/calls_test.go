@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/parleychat/parley/internal/livekit/livekittest"
+	"github.com/parleychat/parley/internal/test/livekittest"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"

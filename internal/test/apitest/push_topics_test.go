@@ -8,7 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/test/pushtest"
 	"github.com/parleychat/parley/wire"
 )
 

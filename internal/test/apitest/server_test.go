@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/parleychat/parley/internal/livekit/livekittest"
+	"github.com/parleychat/parley/internal/test/livekittest"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
 )

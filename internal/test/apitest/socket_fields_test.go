@@ -15,7 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/test/mlstest"
 	"github.com/parleychat/parley/wire"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/base/text/plain"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/text/plain"
 	"github.com/parleychat/parley/wire"
 )
 

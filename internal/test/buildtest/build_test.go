@@ -54,10 +54,10 @@ func TestGenericCodeIsCompiledOnce(t *testing.T) {
 	testenv.SkipSlow(t)
 	// It has little code of its own, and uses types that reach the engine, the chat service and the cluster.
 	const importer = "internal/cluster/readiness"
-	const advice = "a type that it uses reaches a generic type; put that behind an interface, as internal/kv does"
+	const advice = "a type that it uses reaches a generic type; put that behind an interface, as internal/store/kv does"
 	for prefix, owner := range map[string]string{
-		"github.com/cockroachdb/pebble/v2/internal/manifest.": "internal/kv",
-		module + "internal/cluster/directory.(*store[":        "chat",
+		"github.com/cockroachdb/pebble/v2/internal/manifest.": "internal/store/kv",
+		module + "internal/shard/directory.(*store[":          "internal/chat",
 	} {
 		if countGeneric(t, owner, prefix) == 0 {
 			t.Errorf("%s compiles no %s, so this test needs another prefix", owner, prefix)

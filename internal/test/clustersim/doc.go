@@ -16,6 +16,6 @@
 //
 // Sends and syncs use a chat.Service without shard.Peers. Logins, creations and adds across
 // shards use one with them (calls.go), as does the erasure of a user (victim.go). The leases of
-// internal/cluster/directory run on the same leaders (leases.go). A restart and a lost disk strike
+// internal/shard/directory run on the same leaders (leases.go). A restart and a lost disk strike
 // at the steps of splits and moves (ambush.go). Other faults strike groups that rest (rest.go).
 package clustersim

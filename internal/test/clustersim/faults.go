@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/simdisk"
 )
 

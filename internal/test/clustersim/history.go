@@ -3,11 +3,11 @@ package clustersim
 import (
 	"slices"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/chat/rules"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // history is what the members of one shard have said about themselves, which must be consistent

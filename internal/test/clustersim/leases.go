@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/directory"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/directory"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // leases runs package directory. Each partition has one user, whose record is a replicated number, and

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // delayMax limits the steps that a message is in flight.

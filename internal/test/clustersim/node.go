@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/clock"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/simdisk"
 )
 

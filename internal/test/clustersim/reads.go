@@ -6,9 +6,9 @@ import (
 	"strconv"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // believedLeader is like leader, but may return a paused one, which takes a request when it

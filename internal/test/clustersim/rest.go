@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func (n *node) startNode() {

@@ -12,9 +12,9 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/base/durable"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/simdisk"
 )
 

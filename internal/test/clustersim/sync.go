@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/merge"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/routing/merge"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // device syncs the conversations of a user.

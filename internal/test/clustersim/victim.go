@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // victim is a user who keeps writing while they are erased with their messages. The erasure starts

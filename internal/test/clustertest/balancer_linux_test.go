@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // TestBalancer checks availability at SDK clients behind HAProxy. With -v it prints the times, which depend on the machine.

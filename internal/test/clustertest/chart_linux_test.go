@@ -20,11 +20,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/pods"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/server"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/test/server"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // balancedLayout is a cluster of three nodes behind HAProxy.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/pods"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"

@@ -15,10 +15,10 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // sendInterval is the time between a user's messages, whether or not they are acknowledged.

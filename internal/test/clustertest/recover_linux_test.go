@@ -18,14 +18,14 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/cluster/recovery"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/recovery/coordinator"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // pageCommands returns the arguments of the commands in one section of docs/operate/recovery.md.
@@ -164,11 +164,11 @@ func (u caller) awaitStatus(route string, want int) {
 func (c *cluster) interruptRecovery(step string) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer cancel()
-	var p *recovery.Plan
+	var p *coordinator.Plan
 	var stop sync.Once
 	c.await("a plan for the recovery", func() bool {
 		var err error
-		p, err = recovery.Prepare(ctx, recovery.Options{Client: c.Client, Peers: c.Peers,
+		p, err = coordinator.Prepare(ctx, coordinator.Options{Client: c.Client, Peers: c.Peers,
 			Progress: func(next string) {
 				if strings.HasPrefix(next, step) {
 					stop.Do(cancel)

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/base/timing"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // roomID is a conversation's ID in JSON.

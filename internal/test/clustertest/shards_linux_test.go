@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/placement"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // evenShards returns the map of a cluster that was split into a power of two.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/backups/restore"
-	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"

@@ -14,7 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/e2ee"
-	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/base/child"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/logs"
 	"github.com/parleychat/parley/wal"

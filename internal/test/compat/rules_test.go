@@ -21,7 +21,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/chat/rules"
 )
 
 const rulesBaseline = "rules.txt"
@@ -214,7 +214,7 @@ func alteredCopies(samples []engine.Command) (copies []engine.Command) {
 // behaviour under a released version even if no command of the log reaches it.
 func conditionLines(t *testing.T, newest uint32) (lines []string) {
 	count := make(map[string]int)
-	must(t, filepath.WalkDir(root+"/internal/rules", func(path string, _ fs.DirEntry, err error) error {
+	must(t, filepath.WalkDir(root+"/internal/chat/rules", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || filepath.Base(path) == "version.go" {
 			return err
 		}
@@ -227,6 +227,7 @@ func conditionLines(t *testing.T, newest uint32) (lines []string) {
 		return err
 	}))
 	for version := uint32(rules.Version2); version <= newest; version++ {
+		// The baselines have this text, so it does not follow the path of the package.
 		lines = append(lines, fmt.Sprintf("uses of Version%d in internal/rules: %d", version, count[fmt.Sprint("Version", version)]))
 	}
 	return lines

@@ -6,7 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/test/strict"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // event is the part of a CloudEvent that is the same in every delivery, and its text.

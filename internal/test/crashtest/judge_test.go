@@ -10,7 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/test/strict"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/verify"
 	"github.com/parleychat/parley/wire"
 )
 

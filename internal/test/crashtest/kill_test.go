@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/verify"
 	"github.com/parleychat/parley/wire"
 )
 

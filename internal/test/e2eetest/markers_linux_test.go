@@ -17,8 +17,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/parleychat/parley/internal/events/push/pushtest"
-	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/pushtest"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/base/child"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

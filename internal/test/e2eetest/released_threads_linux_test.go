@@ -6,7 +6,7 @@ import (
 	"maps"
 	"testing"
 
-	"github.com/parleychat/parley/internal/livekit/livekittest"
+	"github.com/parleychat/parley/internal/test/livekittest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/directory"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
 	"github.com/parleychat/parley/internal/leader/status"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/directory"
+	"github.com/parleychat/parley/internal/test/shardtest"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

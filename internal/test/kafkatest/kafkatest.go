@@ -20,7 +20,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/base/child"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 

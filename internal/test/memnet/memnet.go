@@ -11,7 +11,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/parleychat/parley/internal/cluster/mux"
+	"github.com/parleychat/parley/internal/shard/mux"
 )
 
 // backlog is how many connections may wait for Accept.

@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/benchtls"
+	"github.com/parleychat/parley/bench/benchtls"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/leak"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/node"
 )

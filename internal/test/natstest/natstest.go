@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/parleychat/parley/internal/child"
-	"github.com/parleychat/parley/internal/slowlink"
+	"github.com/parleychat/parley/bench/slowlink"
+	"github.com/parleychat/parley/internal/base/child"
 )
 
 // Regions is two servers and the link between them.

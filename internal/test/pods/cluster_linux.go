@@ -18,8 +18,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/test/server"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // Release is the name of the Helm release.

@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/base/child"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/test/server"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // restartAfter is the pause before a container that has ended is started again.

@@ -22,7 +22,7 @@ const (
 )
 
 func afterChange(name string) cell {
-	return test("rest", "TestSearchExportAndErasureAfterEachChange/"+name)
+	return test("internal/rest", "TestSearchExportAndErasureAfterEachChange/"+name)
 }
 func onPhone(name string) cell { return test(notify, "TestPhoneAfterEachChange/"+name) }
 
@@ -305,8 +305,8 @@ var table = map[string]row{
 		notifications: newUser,
 		badge:         newUser,
 		search:        newUser,
-		erasure:       test("rest", "TestExportAndErasure"),
-		export:        test("rest", "TestExportAndErasure"),
+		erasure:       test("internal/rest", "TestExportAndErasure"),
+		export:        test("internal/rest", "TestExportAndErasure"),
 		restore:       rolledBack,
 		succession:    newUser,
 	},
@@ -326,7 +326,7 @@ var table = map[string]row{
 		erasure:       afterChange("user.suspended"),
 		export:        afterChange("user.suspended"),
 		restore:       test("node", "TestRestoreKeepsDeletionsAndSuspensions"),
-		succession:    test("chat", "TestSuspendedUsersArePassedOver"),
+		succession:    test("internal/chat", "TestSuspendedUsersArePassedOver"),
 	},
 	"user.reinstated": {
 		notifications: test(notify, "TestSuspendedUserIsNotNotifiedAndGetsTheBadgeAfterwards"),
@@ -368,7 +368,7 @@ var table = map[string]row{
 		notifications: test(notify, "TestNotificationFollowsItsConversation/block"),
 		badge:         test(notify, "TestBadgeFollowsWithoutNotifications"),
 		search:        afterChange("blocked"),
-		erasure:       test("rest", "TestErasureOfWhoBlocks"),
+		erasure:       test("internal/rest", "TestErasureOfWhoBlocks"),
 		export:        afterChange("blocked stranger"),
 		restore:       test("node", "TestRestoreKeepsRevocations"),
 		succession:    keepsRoles,
@@ -422,7 +422,7 @@ var table = map[string]row{
 		notifications: test(notify, "TestPreview"),
 		badge:         none("ciphertext is unread like any message"),
 		search:        test("internal/leader/search", "TestEncryptedConversationIsReportedOnce"),
-		erasure:       test("chat", "TestErasedKeysLeaveTheDisk"),
+		erasure:       test("internal/chat", "TestErasedKeysLeaveTheDisk"),
 		export:        test(apitest, "TestEncryptedConversationInEventsAndExports"),
 		restore:       test("client/e2ee", "TestRestore"),
 		succession:    keepsRoles,

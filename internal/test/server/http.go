@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/access/auth"
 )
 
 // Web is an HTTP client that keeps no connections, which would be stale after a restart.

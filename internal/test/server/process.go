@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/child"
-	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/base/child"
+	"github.com/parleychat/parley/internal/test/s3test"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/internal/test/testenv"
 )

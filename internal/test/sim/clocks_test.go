@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/clock"
+	"github.com/parleychat/parley/internal/base/clock"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/test/simdisk"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // end ends a life, if the power has not gone already: it goes now, or the process is

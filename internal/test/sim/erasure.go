@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // erasure is the erasure of a guest. It takes many requests, so lives end in the middle of it.

@@ -7,8 +7,8 @@ import (
 	"sort"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // check compares what was read in a life with the log that the life has left. A change that

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/test/mlstest"
 )
 
 // groups gives the guests devices and encrypted conversations. The guests also use those like

@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // check finds everything that was acknowledged to the guests in the model.

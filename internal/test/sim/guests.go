@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 )
 
 // guests are the users who exercise rules version 2, together with the backend. They have

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // The hold command of docs/internals/format/holds.md.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/test/simdisk"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/verify"
 	"github.com/parleychat/parley/wal"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/chat"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // This file has what rules version 5 adds to the oracle's changes.

@@ -11,11 +11,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/test/simdisk"
 	"github.com/parleychat/parley/internal/test/testenv"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // TestGuests is TestSimulator with more lives, in which most requests use rules version 2.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/test/simdisk"
-	"github.com/parleychat/parley/verify"
+	"github.com/parleychat/parley/internal/verify"
 )
 
 // Run runs one seed in simulated time, all of it on the calling goroutine: the same

@@ -56,7 +56,7 @@ var clusterRows = []row{
 
 var (
 	swift      = []string{"clients/swift", "clients/mls"}
-	phoneTests = slices.Concat(scenarioInputs, []string{"mls"})
+	phoneTests = slices.Concat(scenarioInputs, []string{"clients/mls/crate"})
 	reactApps  = []string{"clients/react/dist", "clients/js/dist", "examples"}
 )
 
@@ -64,7 +64,7 @@ var laterRows = []row{
 	// Calls and other browsers.
 	{name: "calls/server", command: "scripts/calls-test.sh", dir: "internal/test/apitest",
 		tests: "TestCallsAcrossShardsSurviveAFailover",
-		paths: []string{"internal/livekit/*", "internal/livekit", "internal/leader/calls/*"}},
+		paths: []string{"internal/leader/livekit/*", "internal/leader/livekit", "internal/leader/calls/*"}},
 	{name: "calls/browsers", command: "scripts/livekit.sh && make react && web/test/calls/run.sh", rebuilds: true,
 		paths: slices.Concat(reactApps, []string{"web/test/calls", bundle})},
 	{name: "three-browsers", paths: []string{"web/test/engines", bundle},
@@ -72,8 +72,8 @@ var laterRows = []row{
 
 	// The race detector, on the packages for which `make test-all` has no time, and in the server's processes.
 	{name: "race/node", dir: "node", command: raceTest + "node -short"},
-	{name: "race/chat", dir: "chat", command: raceTest + "chat -short"},
-	{name: "race/rest", dir: "rest", command: raceTest + "rest -short"},
+	{name: "race/chat", dir: "internal/chat", command: raceTest + "internal/chat -short"},
+	{name: "race/rest", dir: "internal/rest", command: raceTest + "internal/rest -short"},
 	{name: "race/logs", dir: "logs", command: raceTest + "logs -short"},
 	{name: "race/client", dir: "client", command: raceTest + "client -short"},
 	{name: "race/faults", dir: clusterTests, tests: "TestFaults", env: fourPollers + raceServer},
@@ -105,10 +105,10 @@ var laterRows = []row{
 	// Builds and release files.
 	{name: "dist-check", dir: "internal/test/deploytest", rebuilds: true, usesHEAD: true,
 		command: "export PLATFORMS=${PLATFORMS:-linux/$(go env GOARCH)}; scripts/dist.sh && scripts/dist-check.sh",
-		paths:   []string{"clients", "deploy", "mls", "tools", "web", "README.md", "LICENSE", "Dockerfile"}},
+		paths:   []string{"clients", "deploy", "clients/mls/crate", "tools", "web", "README.md", "LICENSE", "Dockerfile"}},
 	{name: "macos-build", command: "GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/parley"},
 	{name: "macos-vet", command: "GOOS=darwin GOARCH=arm64 go vet $(scripts/test.sh --packages)", paths: []string{"*.go"}},
-	{name: "mls-check", command: "scripts/mls.sh --check", paths: []string{"mls", "internal/mls"}, noServer: true},
+	{name: "mls-check", command: "scripts/mls.sh --check", paths: []string{"clients/mls/crate", "internal/mls"}, noServer: true},
 	{name: "site-search", command: "scripts/site.sh && node --test web/test/site-search.mjs",
 		paths: []string{"docs", "*.md"}, noServer: true},
 

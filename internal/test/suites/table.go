@@ -102,12 +102,12 @@ func buildOf(name string) string {
 // unnamedInputs are what the tests of a Go package read without naming it, such as by walking the repository.
 // A package that reads everything runs each time, so it must be quick, and need no build and nothing that `make tools` puts in the clone.
 var unnamedInputs = map[string][]string{
-	".":                         {everything},
+	"internal/test/repository":  {everything},
 	"internal/test/suites":      {everything},
 	"internal/test/compat":      {product, "tools/go.*", "bin/released"},
 	"internal/test/reactions":   {everything},
-	"internal/benchrecord":      {"*.md", "*.tmpl"},
-	"internal/mls":              {"mls"},
+	"bench/benchrecord":         {"*.md", "*.tmpl"},
+	"internal/mls":              {"clients/mls/crate"},
 	"cmd/parley":                {product},
 	"node":                      {product, "tools/js/check-webhooks.mjs"},
 	"internal/test/deploytest":  {bundle},
@@ -121,14 +121,14 @@ var unnamedInputs = map[string][]string{
 var bundleTests = map[string]string{"node": "TestPage.*|TestMessenger.*"}
 
 // racePackages are the message path, whose tests also run with -race and -short.
-var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
+var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/routing/route", "gateway", "internal/routing/link"}
 
 // computePackages have no test that a stall can fail: they use a simulated clock or none.
 var computePackages = []string{
-	".", "verify", "wire", "tiering/segment", "internal/rules", "internal/test/sim", "internal/test/clustersim",
-	"internal/cluster/clock", "internal/cluster/directory", "internal/cluster/member", "internal/cluster/merge", "internal/cluster/mux",
+	".", "internal/test/repository", "internal/verify", "wire", "tiering/segment", "internal/chat/rules", "internal/test/sim", "internal/test/clustersim",
+	"internal/base/clock", "internal/shard/directory", "internal/cluster/member", "internal/routing/merge", "internal/shard/mux",
 	"internal/cluster/peer", "internal/cluster/placement", "internal/cluster/replica", "internal/cluster/resize",
-	"internal/cluster/route", "internal/cluster/shard", "internal/cluster/backups/shardlog",
+	"internal/routing/route", "internal/shard", "internal/backup/shardlog",
 }
 
 // defaultGCPackages test the server's process, which tunes its garbage collector only if GOGC is not set.
@@ -139,9 +139,9 @@ var defaultGCPackages = []string{
 // slowest lists the suites and targets that start first, so that none of them is left running alone at the end.
 // Suites that keep a CPU busy alternate with suites that mostly wait, so that the CPUs are neither idle nor overloaded.
 var slowest = []string{
-	"node", e2eeTests, "web-test", clusterTests, "kotlin-test", "presence", "internal/test/compat", crashTests, "race:engine",
+	"node", e2eeTests, "web-test", clusterTests, "kotlin-test", "internal/leader/presence", "internal/test/compat", crashTests, "race:engine",
 	"rest-check", "react-native-test", "cmd/parley", "internal/test/apitest", "bench", "js-scenarios", "client/e2ee", "react-test",
 	"js-test/lost-phone", "js-test/resend", "js-test/encryption", "js-test/backup", "js-test/devices", "js-test/browser",
 	"go-scenarios", "server-sdks-test", "internal/events/notify", "internal/events/kafka", "cluster", "race:cluster", "gateway",
-	"race:gateway", "bench/sockets", "rest", "race:wal", "internal/test/wsconform", "tiering/object", "js-test",
+	"race:gateway", "bench/sockets", "internal/rest", "race:wal", "internal/test/wsconform", "tiering/object", "js-test",
 }

@@ -27,7 +27,7 @@ const client: oauth.Client = { client_id: config.clientId, [oauth.clockTolerance
 const onLoopback = new URL(config.issuer).protocol === "http:"; // the server allows HTTP nowhere else
 const redirectUri = new URL(".", location.href).href;
 const renewAheadMax = 5 * 60_000;
-const tokenMax = 8 << 10; // as in auth/token.go
+const tokenMax = 8 << 10; // as in internal/access/auth/token.go
 
 const options = {
   [oauth.allowInsecureRequests]: onLoopback || (config.relay === true && location.protocol === "http:"), // as on localhost

@@ -1,4 +1,4 @@
-// Encodes the requests of mls.wasm and decodes its responses, as mls/src/abi.rs describes them.
+// Encodes the requests of mls.wasm and decodes its responses, as clients/mls/crate/src/abi.rs describes them.
 import { fromHex, toHex } from "../wire/bytes.js";
 import { CODES, MlsError } from "./mls-errors.js";
 import type { Bytes, Leaf } from "./mls-types.js";

@@ -1,4 +1,4 @@
-// In the order of the status bytes in mls/src/error.rs.
+// In the order of the status bytes in clients/mls/crate/src/error.rs.
 export const CODES = ["invalid", "no_group", "wrong_epoch", "replay", "no_user", "state", "corrupt"] as const;
 
 /**

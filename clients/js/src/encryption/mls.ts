@@ -1,4 +1,4 @@
-// The binding of mls.wasm, which is OpenMLS compiled from the crate in mls/.
+// The binding of mls.wasm, which is OpenMLS compiled from the crate in clients/mls/crate.
 //
 // An instance holds the keys of one device and does no I/O. Its state is a set of opaque records
 // in scopes: DEVICE_SCOPE, and one for each conversation. The caller loads a scope before using

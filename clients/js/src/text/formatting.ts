@@ -1,5 +1,5 @@
 // The markers that people type: *bold*, _italic_, ~strike~, `code` and ```blocks```. The time is linear in the text's length.
-// internal/text/plain has the same rules, and wire/testdata/text-vectors.json the expected results.
+// internal/base/text/plain has the same rules, and wire/testdata/text-vectors.json the expected results.
 import { lengthAt, preceding, withoutBidiControls } from "./characters.js";
 import { apostrophes, enclosed, inExpression, isPattern, opensNothing } from "./literal.js";
 import type { MentionFinder } from "./mentions.js";

@@ -1,4 +1,4 @@
-// Finds the single markers that are part of code, a pattern or a face. internal/text/plain/literal.go has the same rules.
+// Finds the single markers that are part of code, a pattern or a face. internal/base/text/plain/literal.go has the same rules.
 import { lengthAt, preceding } from "./characters.js";
 
 /** Reports whether the marker at an index stands for itself, as in `COUNT(*)`, `"*"`, `-_-` and `2*3`. */

@@ -1,4 +1,4 @@
-// Parses CommonMark with tables and strikethrough, and without HTML. internal/text/plain gives the same plain form.
+// Parses CommonMark with tables and strikethrough, and without HTML. internal/base/text/plain gives the same plain form.
 // The library's self-contained build shares no module with links.ts, so none of it ends up in an app's first load.
 import MarkdownIt, { type Token } from "markdown-it/browser";
 import { withoutBidiControls } from "./characters.js";

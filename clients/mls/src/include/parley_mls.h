@@ -1,4 +1,4 @@
-// Parley's MLS module, translated from WebAssembly to C. mls/src/abi.rs describes its requests and responses.
+// Parley's MLS module, translated from WebAssembly to C. clients/mls/crate/src/abi.rs describes its requests and responses.
 //
 // Instances share nothing, so different threads may use different instances at once. An instance may move between
 // threads, but only one may use it at a time. The library installs no signal handler and never ends the process.

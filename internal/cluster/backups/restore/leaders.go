@@ -13,17 +13,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/auth"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/cluster/values"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // restoredCluster is the shard.Cluster of a restore.
@@ -84,7 +84,7 @@ func (c *restoredCluster) lead(ctx context.Context, dir string, o engine.Options
 		return err
 	}
 	c.closers = append(c.closers, func() error { return alone.Finish(ctx) })
-	peers, table := shard.NewPeers(engine.Owned(e), c), restoredTable{shared.ReaderOf(e)}
+	peers, table := shard.NewPeers(engine.Owned(e), c), restoredTable{valuestore.ReaderOf(e)}
 	s, err := chat.Lead(ctx, store, chat.Options{Shard: peers, Shared: table})
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (c *restoredCluster) close() (err error) {
 }
 
 // restoredTable is the values.Table of a leader that nobody can depose.
-type restoredTable struct{ shared.Reader }
+type restoredTable struct{ valuestore.Reader }
 
 // Set implements values.Table.
 func (t restoredTable) Set(changes ...values.Value) error {

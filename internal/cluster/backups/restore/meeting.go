@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 // The nodes of a restore pass its stages together. Each reports its own to the first of the peers,

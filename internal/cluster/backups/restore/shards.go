@@ -10,17 +10,17 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/base/mutant"
+	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/cluster/values"
-	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/values"
 )
 
 // Faults that TestBackupOfShards catches.
@@ -91,7 +91,7 @@ func (o Options) reincarnate(dir string, own shard.Range, incarnation parley.Inc
 		return errors.Join(fmt.Errorf("%w: shard %d has the partitions %v instead of %v", backup.ErrDamaged, own.From, has, own), e.Close())
 	}
 	// A home's copy may be older than a conversation of its user. A user without a set syncs with all shards.
-	dropped := []string{shared.PartitionSetsPrefix}
+	dropped := []string{valuestore.PartitionSetsPrefix}
 	if mutant.On(restoreKeepsPartitionSets) {
 		dropped = nil
 	}
@@ -100,8 +100,8 @@ func (o Options) reincarnate(dir string, own shard.Range, incarnation parley.Inc
 
 // newSecrets returns replacements for the development key and the key that signs attachment URLs.
 func newSecrets(data string) (secrets []values.Value, err error) {
-	err = shared.ImportSecrets(data, func(key string, value []byte) error {
-		if key == shared.SecretPrefix+auth.DevelopmentKeyFile {
+	err = valuestore.ImportSecrets(data, func(key string, value []byte) error {
+		if key == valuestore.SecretPrefix+auth.DevelopmentKeyFile {
 			secrets = append(secrets, values.Value{Key: key, Value: value})
 		}
 		return nil

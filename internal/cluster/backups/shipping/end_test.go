@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
+	"github.com/parleychat/parley/internal/backup/shardlog"
 	"github.com/parleychat/parley/tiering/object"
 )
 

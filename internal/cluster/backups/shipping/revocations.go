@@ -15,14 +15,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/internal/cluster/backups/snapshot"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/internal/cluster/term"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -132,7 +132,7 @@ func RevocationsOf(since time.Time, stores ...*term.Store) (info Revocations, er
 	for _, s := range stores {
 		info.Incarnation = engine.StoredIncarnation(s.Engine())
 		for _, list := range []struct{ values, from, objects string }{
-			{shared.ErasurePrefix, from, shared.ErasurePrefix},
+			{valuestore.ErasurePrefix, from, valuestore.ErasurePrefix},
 			{revocation.Prefix, from, revocation.Prefix},
 			{"api-key-revoked/", "", RevokedKeyObjects},
 		} {

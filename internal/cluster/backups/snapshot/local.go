@@ -16,7 +16,7 @@ import (
 
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Names in the data directory while a backup is made of it. The lock belongs to the process that

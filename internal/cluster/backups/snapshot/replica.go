@@ -14,12 +14,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
-	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/shared"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/cluster/valuestore"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A snapshot of a cluster node is its store at a checkpoint, and beside it the files in which
@@ -139,5 +139,5 @@ func snapshotReplica(ctx context.Context, e *engine.Engine, data, to string) (s 
 	if engine.Owned(e) != s.Range {
 		return s, errors.New("the shard was split during the snapshot; try again")
 	}
-	return s, shared.Export(e, to)
+	return s, valuestore.Export(e, to)
 }

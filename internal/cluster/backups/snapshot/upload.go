@@ -14,10 +14,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/internal/cluster/controlapi"
-	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // A leader with a backup location uploads the files of its snapshot itself, on POST …/NAME/PATH

@@ -12,12 +12,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/internal/access/revocation"
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
-	"github.com/parleychat/parley/internal/durable"
-	"github.com/parleychat/parley/internal/logend"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/encrypted"
+	"github.com/parleychat/parley/internal/base/durable"
+	"github.com/parleychat/parley/internal/base/logend"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 

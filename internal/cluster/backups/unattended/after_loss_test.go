@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 	"github.com/parleychat/parley/tiering/object"
 )
 

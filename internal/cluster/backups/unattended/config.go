@@ -7,8 +7,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/encrypted"
 )
 
 // DefaultKeepLog is how long pruning keeps the shipped log, unless it is told otherwise.

@@ -9,10 +9,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
-	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/encrypted"
+	"github.com/parleychat/parley/internal/backup/shardlog"
+	"github.com/parleychat/parley/internal/base/timing"
 )
 
 // lateAfter, added to one and a half intervals, is the age of an overdue backup, as in the alert ParleyBackupLate.

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"syscall"
 
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/backup/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/backup"
 	"github.com/parleychat/parley/tiering/object"
 )
 

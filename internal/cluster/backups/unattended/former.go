@@ -10,8 +10,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/backup/shardlog"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 

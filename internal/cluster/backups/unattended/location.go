@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/encrypted"
 	"github.com/parleychat/parley/tiering/object"
 )
 

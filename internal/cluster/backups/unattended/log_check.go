@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/backup"
 )
 
 // A shipper counts the gaps between its own uploads. It cannot see one between a cluster's first backup and its first

@@ -7,7 +7,7 @@ import (
 	"github.com/parleychat/parley/tiering/object"
 )
 
-// ForProbes returns the store of a location for package sharing. It never creates a missing directory: an empty cluster
+// ForProbes returns the store of a location for package configcheck. It never creates a missing directory: an empty cluster
 // would take that for its first start, although the disk with its backups is only not mounted.
 func ForProbes(s object.Store, location string) object.Store { return probed{s, location} }
 

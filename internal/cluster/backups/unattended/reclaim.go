@@ -3,7 +3,7 @@ package unattended
 import (
 	"context"
 
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/backup/encrypted"
 )
 
 // reclaim prunes after a failed write, because a full location takes no backup that pruning could follow. Stores report

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/parleychat/parley/backup"
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/encrypted"
 	"github.com/parleychat/parley/internal/test/strict"
 	"github.com/parleychat/parley/tiering/object"
 )

@@ -13,12 +13,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/cluster/backups/encrypted"
-	"github.com/parleychat/parley/internal/cluster/backups/shardlog"
+	"github.com/parleychat/parley/internal/backup"
+	"github.com/parleychat/parley/internal/backup/encrypted"
+	"github.com/parleychat/parley/internal/backup/shardlog"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/internal/cluster/backups/shipping"
-	"github.com/parleychat/parley/internal/timing"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/logend"
+	"github.com/parleychat/parley/internal/base/logend"
 )
 
 // RequireShipped makes a standalone store refuse to open unless its log reaches the last record that was shipped. It needs

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/internal/base/timing"
 	"github.com/parleychat/parley/tiering/object"
 )
 

@@ -95,10 +95,10 @@ func (b bench) edit() (overlay string, err error) {
 				return "", err
 			}
 			head, rest, _ := strings.Cut(string(source), "\n\nimport ")
-			edited[path] = head + "\n\nimport \"github.com/parleychat/parley/internal/mutant\"\nimport " + rest
+			edited[path] = head + "\n\nimport \"github.com/parleychat/parley/internal/base/mutant\"\nimport " + rest
 			if rest == "" {
 				head, rest, _ = strings.Cut(string(source), "\n\n")
-				edited[path] = head + "\n\nimport \"github.com/parleychat/parley/internal/mutant\"\n\n" + rest
+				edited[path] = head + "\n\nimport \"github.com/parleychat/parley/internal/base/mutant\"\n\n" + rest
 			}
 		}
 		if n := strings.Count(edited[path], f.old); n != 1 {

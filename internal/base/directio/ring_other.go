@@ -1,0 +1,11 @@
+//go:build !linux
+
+package directio
+
+type ring struct{}
+
+func newRing(int) *ring { return nil }
+
+func (*ring) read([]byte, []read) {}
+
+func (*ring) close() {}

@@ -1,6 +1,0 @@
-//go:build !linux || race
-
-package direct
-
-// mapHugePage returns nil. The race detector sees only the heap.
-func mapHugePage() (page []byte, release func()) { return nil, nil }
