@@ -28,7 +28,7 @@ func answerRepair(w http.ResponseWriter, repair func() (time.Duration, error)) {
 	_ = json.NewEncoder(w).Encode(by) // the tool reports a missing answer
 }
 
-func (l *leader) repairTime(w http.ResponseWriter, q *http.Request) {
+func (l *shardLeader) repairTime(w http.ResponseWriter, q *http.Request) {
 	answerRepair(w, func() (time.Duration, error) {
 		by, err := chat.RepairTime(q.Context(), l.service)
 		if by != 0 {

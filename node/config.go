@@ -15,7 +15,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/access/auth"
@@ -24,6 +23,7 @@ import (
 	"github.com/parleychat/parley/internal/base/tracing"
 	"github.com/parleychat/parley/internal/chat"
 	"github.com/parleychat/parley/internal/cluster/backups/unattended"
+	"github.com/parleychat/parley/internal/leader"
 	"github.com/parleychat/parley/internal/leader/livekit"
 	"github.com/parleychat/parley/internal/leader/presence"
 	"github.com/parleychat/parley/internal/media"
@@ -145,7 +145,7 @@ type Config struct {
 	// ArchiveLocalFree and what clients are told of limits belong to the node.
 	Chat    chat.Options
 	Gateway gateway.Options
-	Cluster cluster.Options
+	Cluster leader.Options
 
 	// Media bounds the files that messages show, which are in Data too. Logger belongs to
 	// the node.
@@ -306,7 +306,7 @@ func (c *Config) verifier() (v *auth.Verifier, development *auth.Key, err error)
 // Stats are those of every layer.
 type Stats struct {
 	Engine  engine.Stats
-	Cluster cluster.Stats
+	Cluster leader.Stats
 	Auth    auth.Stats
 	REST    rest.Stats
 	Media   media.Stats
@@ -356,7 +356,7 @@ func (n *Node) Stats() Stats {
 
 // verify is what all who take tokens ask about them. Clients are not told why one is refused: the log
 // is, of one in a second at most.
-func (l *leader) verify(token string) (parley.TenantID, string, time.Time, error) {
+func (l *shardLeader) verify(token string) (parley.TenantID, string, time.Time, error) {
 	c, err := l.verifier.Verify(token)
 	if err != nil {
 		l.logRefusal(err)
@@ -364,7 +364,7 @@ func (l *leader) verify(token string) (parley.TenantID, string, time.Time, error
 	return c.Tenant, c.Subject, c.Expires, err
 }
 
-func (l *leader) logRefusal(err error) {
+func (l *shardLeader) logRefusal(err error) {
 	now, last := time.Now().Unix(), l.tokenLogged.Load()
 	if now != last && l.tokenLogged.CompareAndSwap(last, now) {
 		l.config.Logger.Info("a token was refused", "err", err)

@@ -63,7 +63,7 @@ func (c *Config) developmentAPIKey() string {
 }
 
 // serveDevelopmentAPIKey signs a newcomer in to the console.
-func (l *leader) serveDevelopmentAPIKey(w http.ResponseWriter, r *http.Request) {
+func (l *shardLeader) serveDevelopmentAPIKey(w http.ResponseWriter, r *http.Request) {
 	key := l.config.developmentAPIKey()
 	switch {
 	case key == "":

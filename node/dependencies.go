@@ -58,7 +58,7 @@ func (o outages) withProvider(v *auth.Verifier) outages {
 }
 
 // withBackend adds the services that a leader calls.
-func (o outages) withBackend(l *leader) outages {
+func (o outages) withBackend(l *shardLeader) outages {
 	for _, name := range l.consumers.hub.Failing() {
 		o = o.with(kafkaService, name == "kafka").with(webhookService, strings.HasPrefix(name, "webhook"))
 	}
@@ -94,7 +94,7 @@ func (r regions) unreachable() outages {
 // unreachable returns the outages that have no other health code.
 func (n *Node) unreachable() outages {
 	return outages{}.withProvider(n.verifier).with(redisService, !n.presence.Stats().DegradedSince.IsZero()).
-		with(backupService, n.backups.Unreachable()).with(liveKitService, n.config.liveKit.Failing()).withBackend(&n.leader)
+		with(backupService, n.backups.Unreachable()).with(liveKitService, n.config.liveKit.Failing()).withBackend(&n.shardLeader)
 }
 
 func (g *Gateway) unreachable() outages { return g.cluster.regions.unreachable() }

@@ -44,7 +44,7 @@ type consumers struct {
 }
 
 // openConsumers starts the consumers. It must precede the first request.
-func (l *leader) openConsumers() (err error) {
+func (l *shardLeader) openConsumers() (err error) {
 	c, x := &l.config, &l.consumers
 	o := events.Options{
 		Retention: c.Events.Retention, BacklogMax: c.Events.BacklogMax, Logger: c.Logger,
@@ -92,7 +92,7 @@ func (c *Config) wantsEvents() bool {
 
 // keepsEvents reports whether the outbox is to be on although no flag asks for it. One node's
 // flags never turn a cluster's outbox off.
-func (l *leader) keepsEvents() bool {
+func (l *shardLeader) keepsEvents() bool {
 	if l.term != nil {
 		return chat.Outbox{Service: l.service}.Enabled()
 	}

@@ -99,7 +99,7 @@ func collectAll[S any](to chan<- prometheus.Metric, metrics []metric[S], stats *
 
 // eventsCollector is unchecked: which consumers there are is known only once the store is open.
 type eventsCollector struct {
-	leader func() *leader // returns nil on a follower
+	leader func() *shardLeader // returns nil on a follower
 }
 
 // Describe implements prometheus.Collector.

@@ -8,7 +8,7 @@ import (
 )
 
 // unchanged implements link.HubOptions.Unchanged.
-func (l *leader) unchanged(ctx context.Context, who parley.Identity, cursor []byte, answer func([]byte, parley.Incarnation)) {
+func (l *shardLeader) unchanged(ctx context.Context, who parley.Identity, cursor []byte, answer func([]byte, parley.Incarnation)) {
 	follows := false // only attached sessions get a channel's posts
 	page, err := l.service.SyncLive(ctx, who, cursor, 1, func(channels []parley.ConversationID) {
 		follows = follows || (len(channels) > 0 && !mutant.On(mutant.CheckIgnoresChannels))

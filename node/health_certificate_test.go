@@ -20,7 +20,7 @@ func TestExpiredCertificateDegrades(t *testing.T) {
 }
 
 func TestExpiredCertificateHidesNoUnreadyStore(t *testing.T) {
-	n := &Node{leader: leader{hub: new(link.Hub)}}
+	n := &Node{shardLeader: shardLeader{hub: new(link.Hub)}}
 	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/readyz", http.NoBody)
 	r.Header.Set(expiredHeader, "1")
 	n.ready(w, r)

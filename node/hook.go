@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/internal/base/text/wordlist"
 	"github.com/parleychat/parley/internal/events/webhook"
 	"github.com/parleychat/parley/internal/leader/hook"
@@ -94,9 +93,6 @@ func (c HookConfig) setEndpoint(o *hook.Options) error {
 	o.URL, o.Signer, o.Timeout, o.FailOpen = c.URL, signer, timeout, c.FailOpen
 	return nil
 }
-
-// checker returns nil if no hook is configured.
-func (h *sendHook) checker() cluster.Hook { return h.gate }
 
 func (h *sendHook) close() {
 	if h.endpoint != nil {

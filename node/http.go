@@ -42,7 +42,7 @@ func (n *Node) routes() http.Handler {
 }
 
 // mux has the routes that a standalone server and a cluster's leader share.
-func (l *leader) mux(page http.Handler) *http.ServeMux {
+func (l *shardLeader) mux(page http.Handler) *http.ServeMux {
 	mux := http.NewServeMux()
 	if l.hub != nil {
 		mux.Handle("GET "+link.Path, l.confirmed(l.hub))
@@ -124,7 +124,7 @@ const (
 
 // developmentToken gives a token to whoever asks. The JSON type keeps other
 // sites' forms out.
-func (l *leader) developmentToken(w http.ResponseWriter, r *http.Request) {
+func (l *shardLeader) developmentToken(w http.ResponseWriter, r *http.Request) {
 	if r.Header.Get("Content-Type") != "application/json" {
 		http.Error(w, "Content-Type must be application/json", http.StatusUnsupportedMediaType)
 		return
@@ -157,7 +157,7 @@ func (l *leader) developmentToken(w http.ResponseWriter, r *http.Request) {
 
 // developmentUsers lists the users that the page offers. It creates them, so
 // that they can be written to before they have logged in.
-func (l *leader) developmentUsers(w http.ResponseWriter, r *http.Request) {
+func (l *shardLeader) developmentUsers(w http.ResponseWriter, r *http.Request) {
 	for _, user := range l.config.DevUsers {
 		if _, ok := l.service.User(0, user); ok {
 			continue

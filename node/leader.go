@@ -11,7 +11,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/access/auth"
 	"github.com/parleychat/parley/internal/base/memory"
@@ -20,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/term"
+	"github.com/parleychat/parley/internal/leader"
 	"github.com/parleychat/parley/internal/leader/presence"
 	"github.com/parleychat/parley/internal/media"
 	"github.com/parleychat/parley/internal/rest"
@@ -28,12 +28,12 @@ import (
 	"github.com/parleychat/parley/internal/shard"
 )
 
-// leader is the layers that serve a store: the router, the REST API, attachments and event
+// shardLeader is the layers that serve a store: the router, the REST API, attachments and event
 // consumers. A standalone server has one for its lifetime, and a cluster node while it leads.
 //
 // Its owner sets the first fields and builds the hook, calls build, opens the service with the
 // router as its Deliverer, and calls start.
-type leader struct {
+type shardLeader struct {
 	config      Config
 	node        *Replica     // nil on a standalone server
 	term        *term.Term   // likewise
@@ -43,7 +43,7 @@ type leader struct {
 	hook        sendHook
 	service     *chat.Service
 
-	router    *cluster.Router
+	router    *leader.Router
 	presence  presence.Registry
 	rest      *rest.API
 	media     *media.Folder
@@ -55,14 +55,14 @@ type leader struct {
 }
 
 // build makes what needs no store.
-func (l *leader) build() {
+func (l *shardLeader) build() {
 	c := &l.config
 	dir := c.Data
 	if l.term != nil {
 		dir = member.Dir(dir, l.term.Store.ID)
 	}
 	l.media = media.New(vfs.Default, filepath.Join(dir, datadir.Media), c.Media)
-	c.Cluster.Media, c.Cluster.Push, c.Cluster.Hook = l.media, l.consumers.push.registry(), l.hook.checker()
+	c.Cluster.Media, c.Cluster.Push, c.Cluster.Hook = l.media, l.consumers.push.registry(), l.hook.gate
 	c.Cluster.Memory = c.Memory
 	if c.Gateways {
 		incarnation := func() parley.Incarnation { return l.service.Engine().Incarnation() }
@@ -83,21 +83,21 @@ func (l *leader) build() {
 		}
 		l.hub = link.NewHub(o)
 		c.Cluster.Runs = l.hub
-		l.router = cluster.New(l.hub, l.verify, c.Cluster)
+		l.router = leader.New(l.hub, l.verify, c.Cluster)
 		return
 	}
 	l.gateway = gateway.New(c.Gateway)
 	c.Cluster.Runs = l.gateway
-	l.router = cluster.New(l.gateway, l.verify, c.Cluster)
+	l.router = leader.New(l.gateway, l.verify, c.Cluster)
 }
 
 // tokenRevoked implements link.HubOptions.TokenRevoked.
-func (l *leader) tokenRevoked(who parley.Identity, token [16]byte) bool {
+func (l *shardLeader) tokenRevoked(who parley.Identity, token [16]byte) bool {
 	return errors.Is(chat.DirectoryOf(l.service).AdmitsToken(who.User, token), parley.Revoked)
 }
 
 // start starts the layers above the service, the lowest first. After an error none runs.
-func (l *leader) start() (err error) {
+func (l *shardLeader) start() (err error) {
 	if err := l.media.Open(); err != nil {
 		return err
 	}
@@ -125,14 +125,14 @@ func (l *leader) start() (err error) {
 }
 
 // stop ends the layers between the service and the sockets or the REST API.
-func (l *leader) stop() error {
+func (l *shardLeader) stop() error {
 	l.media.Stop()
 	defer l.hook.close()
 	defer l.consumers.close()
 	return errors.Join(l.router.Close(), l.presence.Close())
 }
 
-func (l *leader) restOptions() rest.Options {
+func (l *shardLeader) restOptions() rest.Options {
 	o := rest.Options{Data: l.config.Data, Verify: l.verify, Logger: l.config.Logger, Clock: l.config.systemClock()}
 	o.ListIndexMemory, o.ConversationRate = l.config.ListIndexMemory, l.config.Cluster.ConversationRate
 	o.Memory, o.KeyRate = l.config.Memory, l.config.KeyRate
@@ -157,7 +157,7 @@ func (l *leader) restOptions() rest.Options {
 }
 
 // registry makes the registry of who is online. An unreachable Redis does not prevent the start.
-func (l *leader) registry() (presence.Registry, error) {
+func (l *shardLeader) registry() (presence.Registry, error) {
 	o := l.config.Presence
 	o.Changed, o.Logger = l.router.Changed, l.config.Logger
 	if len(o.Addresses) == 0 || l.term != nil { // a user's home knows all their sessions
@@ -168,7 +168,7 @@ func (l *leader) registry() (presence.Registry, error) {
 
 // confirmed makes the requests of a cluster wait until a majority has confirmed the leader.
 // For a gateway's link that matters because sessions of unknown users are closed as revoked.
-func (l *leader) confirmed(next http.Handler) http.Handler {
+func (l *shardLeader) confirmed(next http.Handler) http.Handler {
 	if l.term == nil {
 		return next
 	}
@@ -181,7 +181,7 @@ func (l *leader) confirmed(next http.Handler) http.Handler {
 	})
 }
 
-func (l *leader) addStats(s *Stats) {
+func (l *shardLeader) addStats(s *Stats) {
 	s.Cluster, s.REST, s.Media, s.Presence = l.router.Stats(), l.rest.Stats(), l.media.Stats(), l.presence.Stats()
 	s.overload = overload{}.withLeader(l)
 	if l.hub != nil {

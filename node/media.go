@@ -16,7 +16,7 @@ import (
 
 // dropForeignMedia deletes the attachment records that a split has given to another shard. It
 // retries until ctx ends.
-func (l *leader) dropForeignMedia(ctx context.Context) {
+func (l *shardLeader) dropForeignMedia(ctx context.Context) {
 	for pause := time.Second; ; pause = min(2*pause, time.Minute) {
 		err := l.media.DropForeign(ctx)
 		if err == nil || ctx.Err() != nil {

@@ -536,7 +536,7 @@ func gatewaysByName(s *link.HubStats) map[string][]*SocketStats {
 }
 
 func (n *Node) metrics() *prometheus.Registry {
-	return newRegistry(newCollector(n.Stats, n.hub != nil), eventsCollector{func() *leader { return &n.leader }},
+	return newRegistry(newCollector(n.Stats, n.hub != nil), eventsCollector{func() *shardLeader { return &n.shardLeader }},
 		totals.Collector(n.ports.rest.collect), totals.Collector(n.collectOutages))
 }
 

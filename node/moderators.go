@@ -100,10 +100,10 @@ func (m moderators) VerifyModerator(token string) (auth.Claims, []auth.Scope, er
 // moderators connects the REST API to the provider.
 type moderators struct {
 	profileClaims
-	leader *leader
+	leader *shardLeader
 }
 
-func (l *leader) moderators() rest.Moderators {
+func (l *shardLeader) moderators() rest.Moderators {
 	c := &l.config
 	if !c.Moderators.enabled() {
 		return nil

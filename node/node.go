@@ -26,7 +26,7 @@ import (
 // Node is one server process. Close ends it.
 type Node struct {
 	// Fixed by Open.
-	leader
+	shardLeader
 	stores  storeMonitors
 	clock   clockWatch
 	sampler *sampler // nil where nobody wants spans
@@ -54,12 +54,12 @@ func Open(config Config) (*Node, error) {
 	if err := member.CheckMeta(config.Data); err != nil {
 		return nil, fmt.Errorf("node: %w; start it with --peers", err)
 	}
-	n := &Node{leader: leader{config: config}, ports: newPorts(config.Logger)}
+	n := &Node{shardLeader: shardLeader{config: config}, ports: newPorts(config.Logger)}
 	n.ports.data = config.Data
 	if err := n.hook.build(&n.config); err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}
-	n.sampler = openSampler(&n.config, func() *leader { return &n.leader })
+	n.sampler = openSampler(&n.config, func() *shardLeader { return &n.shardLeader })
 	if err := n.listen(); err != nil {
 		return nil, errors.Join(err, n.sampler.close())
 	}

@@ -54,7 +54,7 @@ type notifications struct {
 func (x *notifications) registry() chat.PushRegistry { return x }
 
 // open adds the notification service to l.consumers.hub.
-func (x *notifications) open(l *leader) (err error) {
+func (x *notifications) open(l *shardLeader) (err error) {
 	c := &l.config
 	x.hub = l.consumers.hub
 	if l.term != nil {

@@ -21,7 +21,7 @@ func (o overload) withSockets(s *SocketStats) overload {
 }
 
 // withLeader adds the queues of a shard's leader, which may be nil.
-func (o overload) withLeader(l *leader) overload {
+func (o overload) withLeader(l *shardLeader) overload {
 	if l != nil {
 		log, workers := l.router.Overloaded()
 		o.log, o.workers = o.log || log, o.workers || workers
@@ -52,9 +52,9 @@ func (o overload) reasons() []reason {
 
 func (n *Node) overload() overload {
 	if n.hub == nil {
-		return overloadOf(n.ports, n.gateway).withLeader(&n.leader)
+		return overloadOf(n.ports, n.gateway).withLeader(&n.shardLeader)
 	}
-	o := overload{}.withLeader(&n.leader)
+	o := overload{}.withLeader(&n.shardLeader)
 	for _, processes := range gatewaysByName(new(n.hub.Stats())) {
 		for _, s := range processes {
 			o = o.withSockets(s)

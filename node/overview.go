@@ -24,7 +24,7 @@ const (
 
 // leaderOverview implements overview.Source.
 type leaderOverview struct {
-	leader *leader
+	leader *shardLeader
 
 	mu    sync.Mutex // held while the nodes are asked; guards below
 	last  overview.ClusterStatus

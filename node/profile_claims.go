@@ -32,7 +32,7 @@ func (c *Config) profileClaims() profileClaims {
 	return profileClaims{c.NameClaim, c.PictureClaim, c.Chat.BackendNames}
 }
 
-// Change implements cluster.Options.ProfileFromToken. A claim fills only an empty
+// Change implements leader.Options.ProfileFromToken. A claim fills only an empty
 // field, so that it undoes nothing that the user or the backend has set. Where users cannot
 // set names, the name claim is the authority, unless a newer token has had one.
 func (c profileClaims) Change(token string, now chat.Profile) (change chat.ProfileChange) {

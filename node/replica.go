@@ -364,9 +364,9 @@ func (r *Replica) routes(gateway http.Handler) http.Handler {
 }
 
 // leaderOf returns the layers that serve a shard, or nil if another node does.
-func (r *Replica) leaderOf(id shard.ID) *leader {
+func (r *Replica) leaderOf(id shard.ID) *shardLeader {
 	if s := r.termOf(id).Current(); s != nil {
-		return &s.Layers.(*layers).leader
+		return &s.Layers.(*layers).shardLeader
 	}
 	return nil
 }
@@ -374,9 +374,9 @@ func (r *Replica) leaderOf(id shard.ID) *leader {
 // termOf returns the term in which this node leads a shard, or nil.
 func (r *Replica) termOf(id shard.ID) *term.Term { return r.replicas.Of(id).Term() }
 
-func (r *Replica) leader() *leader { return r.leaderOf(shard.Meta) }
+func (r *Replica) leader() *shardLeader { return r.leaderOf(shard.Meta) }
 
-func (r *Replica) leaderOfSample(m engine.Sample) *leader {
+func (r *Replica) leaderOfSample(m engine.Sample) *shardLeader {
 	for _, s := range r.replicas.All() {
 		if e := s.Engine(); engine.Owned(e).Has(e.Partition(m.Tenant, m.Conversation)) {
 			return r.leaderOf(s.ID)

@@ -120,7 +120,7 @@ func (r *Replica) collectShard(to chan<- prometheus.Metric, m *member.Member, st
 		}
 	}
 	r.replicas.Of(m.Shard()).Use(func(*chat.Service) {
-		eventsCollector{func() *leader { return r.leaderOf(m.Shard()) }}.Collect(to)
+		eventsCollector{func() *shardLeader { return r.leaderOf(m.Shard()) }}.Collect(to)
 	})
 	collectReplica(to, replicaStats{Status: m.Status(), leaderChanges: r.watcher.LeaderChanges(m)})
 }

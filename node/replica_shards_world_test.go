@@ -89,7 +89,7 @@ func (w *trio) awaitShards(n int) {
 }
 
 // shardLeader waits until a node serves as a shard's leader, and returns it with its layers.
-func (w *trio) shardLeader(id shard.ID) (node int, l *leader) {
+func (w *trio) shardLeader(id shard.ID) (node int, l *shardLeader) {
 	w.t.Helper()
 	testenv.Eventually(w.t, fmt.Sprint("a leader of shard ", id), func() bool {
 		for node = range w.nodes {

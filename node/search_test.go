@@ -92,7 +92,7 @@ func TestSearchReadsTheArchiveOnRequest(t *testing.T) {
 		e.Archive, e.Now = object.NewMemory(clock.now), clock.now
 		e.SealEvery, e.SealAfter, e.ArchiveAfter = day, day, day
 	})
-	ann, store := connect(t, n, "ann", wire.Binary), n.leader.service.Engine()
+	ann, store := connect(t, n, "ann", wire.Binary), n.shardLeader.service.Engine()
 	room := ann.ask(&wire.Request{Create: &wire.Create{Title: "garden"}}).GetState().GetConversation()
 	for i := range uint32(segment.PageMessages) {
 		wantCode(t, ann.persist(ann.text(room, i+1, "old rose")), parley.OK)

@@ -66,7 +66,7 @@ func (c Config) CheckIssuer(ctx context.Context) error {
 }
 
 // addRelay adds the routes through which pages reach a provider that requires a client secret.
-func (l *leader) addRelay(mux *http.ServeMux) {
+func (l *shardLeader) addRelay(mux *http.ServeMux) {
 	if o := &l.config.OIDC; o.ClientSecret != "" {
 		relay := oidcrelay.New(o.ClientID, o.ClientSecret, l.verifier.TokenEndpoints, l.hub != nil)
 		mux.HandleFunc("POST /v1/oidc/token", relay.Token)

@@ -17,8 +17,8 @@ import (
 
 // sampler makes spans of a share of the messages.
 type sampler struct {
-	leader   func() *leader              // returns nil on a follower
-	leaderOf func(engine.Sample) *leader // if set, it finds the leader of a message's shard
+	leader   func() *shardLeader              // returns nil on a follower
+	leaderOf func(engine.Sample) *shardLeader // if set, it finds the leader of a message's shard
 	logger   *slog.Logger
 	exporter *tracing.Exporter
 	every    int
@@ -44,7 +44,7 @@ const (
 )
 
 // openSampler is nil where no spans are wanted.
-func openSampler(c *Config, current func() *leader) *sampler {
+func openSampler(c *Config, current func() *shardLeader) *sampler {
 	if c.TraceShare <= 0 || !tracing.Wanted() {
 		return nil
 	}

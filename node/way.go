@@ -8,7 +8,7 @@ import (
 )
 
 // passages asks the sockets when a message came and left.
-func (l *leader) passages(w *chat.Way) (p rest.Passages) {
+func (l *shardLeader) passages(w *chat.Way) (p rest.Passages) {
 	t := &w.Timing
 	if t.Origin > 0 {
 		r, _ := l.gateway.ReadBefore(wire.SessionID(t.Origin), t.Asked)

@@ -134,11 +134,11 @@ tests() {
 		restore-serves-one-copy           node  TestRestoreByShard
 		restore-keeps-partition-sets      node  TestBackupOfShards
 		restore-skips-unknown-users       node  TestBackupOfShards
-		leader-name-left-empty            cluster TestPushesWaitForUsers
-		leader-push-overtakes             cluster TestPushesWaitForUsers
-		leader-receipt-not-held           cluster TestPushesWaitForUsers
-		leader-lost-push-silent           cluster TestPushesWaitForUsers
-		leader-block-stays-home           cluster TestPresenceAcrossShards
+		leader-name-left-empty            internal/leader TestPushesWaitForUsers
+		leader-push-overtakes             internal/leader TestPushesWaitForUsers
+		leader-receipt-not-held           internal/leader TestPushesWaitForUsers
+		leader-lost-push-silent           internal/leader TestPushesWaitForUsers
+		leader-block-stays-home           internal/leader TestPresenceAcrossShards
 		leader-subscribes-once            internal/leader/status TestSubscriptionsAreRebuilt
 	END
 }

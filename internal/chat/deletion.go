@@ -11,7 +11,7 @@ import (
 )
 
 // Delete deletes a conversation of this shard. Nobody can read it once Delete returns, and the
-// service's cluster.Router erases its messages and attachments in the background. It is idempotent.
+// service's leader.Router erases its messages and attachments in the background. It is idempotent.
 func (a Admin) Delete(ctx context.Context, c parley.ConversationID) error {
 	s := a.Service
 	var created int64

@@ -24,7 +24,7 @@ import (
 // Run an Eraser first to remove the user from their conversations and delete their messages.
 //
 // While one of the user's conversations is on hold, Erase only locks them out, and Subject still
-// finds them. The service's cluster.Router completes the erasure after the release.
+// finds them. The service's leader.Router completes the erasure after the release.
 func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool) error {
 	if err := s.atHome(who.User); err != nil {
 		return err

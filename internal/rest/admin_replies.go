@@ -14,7 +14,7 @@ import (
 // replyRoutes are what a backend needs to answer like a user: streamed replies, edits and typing.
 type replyRoutes struct{ api *API }
 
-// liveSessions are Sessions that reach watchers, such as a cluster.Router.
+// liveSessions are Sessions that reach watchers, such as a leader.Router.
 type liveSessions interface {
 	Streaming() *streaming.Replies
 	ShowTyping(ctx context.Context, who parley.Identity, c parley.ConversationID, active bool) error

@@ -31,7 +31,7 @@ func (a *API) registerSuspension() {
 	forOperators(a, toUser.delete(path, "reinstate-user", "Reinstate a suspended user"), auth.ScopeUsers, a.suspend(false))
 }
 
-// suspender is implemented by Sessions that can suspend a user; see cluster.Router.
+// suspender is implemented by Sessions that can suspend a user; see leader.Router.
 type suspender interface {
 	Suspend(ctx context.Context, who parley.Identity, on bool) error
 }

@@ -6,7 +6,7 @@
 //	mux.Handle("/v1/", api)
 //	// … api.Close() before the service
 //
-// It stands beside package cluster, over package chat, whose rules hold for both: what
+// It stands beside package leader, over package chat, whose rules hold for both: what
 // a user may do on a socket he may do here, and no more. Operators come with API keys
 // (package auth), each with its scopes.
 //

@@ -33,7 +33,7 @@ type Erased struct {
 	Held    bool   `json:"held,omitempty" doc:"The user is locked out, and the server completes the erasure when none of their conversations is on hold."`
 }
 
-// fileEraser is implemented by Sessions that can delete a user's uploads; see cluster.Router.
+// fileEraser is implemented by Sessions that can delete a user's uploads; see leader.Router.
 type fileEraser interface {
 	EraseFiles(ctx context.Context, who parley.Identity, files ...parley.MediaID) error
 }

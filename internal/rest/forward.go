@@ -8,7 +8,7 @@ import (
 	"github.com/parleychat/parley/internal/media"
 )
 
-// fileForwarder is implemented by Sessions that can forward files; see cluster.Router.
+// fileForwarder is implemented by Sessions that can forward files; see leader.Router.
 type fileForwarder interface {
 	ForwardFile(ctx context.Context, who parley.Identity, target, source parley.ConversationID, id parley.MediaID) (media.Ticket, error)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// pictureReplacer is implemented by Sessions that keep uploaded group pictures; see cluster.Router.
+// pictureReplacer is implemented by Sessions that keep uploaded group pictures; see leader.Router.
 type pictureReplacer interface {
 	ReplaceGroupPicture(ctx context.Context, who parley.Identity, c parley.ConversationID, reference string, change func() error) error
 }

@@ -28,7 +28,7 @@ func (a *API) recognise(ctx context.Context, l *letter) {
 	}
 }
 
-// fileComparer is implemented by Sessions that know the content of files; see cluster.Router.
+// fileComparer is implemented by Sessions that know the content of files; see leader.Router.
 type fileComparer interface {
 	SameFile(a, b parley.MediaID) bool
 }

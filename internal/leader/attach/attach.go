@@ -19,13 +19,18 @@ import (
 	"github.com/parleychat/parley/internal/media"
 )
 
-// Store keeps the files; see cluster.Media.
+// Store keeps the files. A media.Folder implements it.
 type Store interface {
+	// Upload and Download return signed URLs, which anybody who has them can use.
 	Upload(f *media.File) (media.Ticket, error)
 	Download(id parley.MediaID) media.Ticket
+	// Find returns the record of an uploaded file, or parley.NoMedia.
 	Find(id parley.MediaID) (*media.Record, error)
+	// Claim durably keeps a file for a message. It returns parley.NoMedia if the conversation has
+	// no such file. Unclaim undoes that for a message that was never stored.
 	Claim(id parley.MediaID, c media.Claim) error
 	Unclaim(id parley.MediaID, c media.Claim) error
+	// Release deletes one file, and Sweep all files, to which no message refers.
 	Release(ctx context.Context, id parley.MediaID, shown media.Shown) error
 	Sweep(ctx context.Context, shown media.Shown) error
 }

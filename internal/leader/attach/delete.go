@@ -132,7 +132,7 @@ func (f *Files) DeleteMessage(ctx context.Context, t parley.TenantID, c parley.C
 	return nil
 }
 
-// Erase deletes the uploads of a user who is being erased; see cluster.Router.EraseFiles.
+// Erase deletes the uploads of a user who is being erased; see leader.Router.EraseFiles.
 func (f *Files) Erase(ctx context.Context, who parley.Identity, files ...parley.MediaID) error {
 	defer f.Release(files) // other users' uploads
 	store, ok := f.store.(interface {

@@ -12,7 +12,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Sockets is the part of cluster.Sockets that the cache uses.
+// Sockets is the part of leader.Sockets that the cache uses.
 type Sockets interface {
 	Online(u parley.UserID, but wire.SessionID) bool
 }

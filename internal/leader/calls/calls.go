@@ -44,8 +44,10 @@ type Options struct {
 
 // Stats describe the calls of a leader.
 type Stats struct {
-	Open                        int
-	Started, Answered, Failures uint64
+	Open     int // calls whose room has not been deleted
+	Started  uint64
+	Answered uint64
+	Failures uint64 // requests to LiveKit that failed
 }
 
 // Switchboard serves the call request, and ends calls.

@@ -46,7 +46,7 @@ type listener struct {
 // channelsMax limits one user's channels, so that they cannot fill the index.
 const channelsMax = 10_000
 
-// NewAudience returns an index of at most limit follows. online is cluster.Sockets.Online.
+// NewAudience returns an index of at most limit follows. online is leader.Sockets.Online.
 func NewAudience(online func(u parley.UserID, but wire.SessionID) bool, limit int) *Audience {
 	return &Audience{
 		online: online, limit: limit,

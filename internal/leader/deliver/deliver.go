@@ -16,7 +16,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Sockets is the part of cluster.Sockets that carries pushes.
+// Sockets is the part of leader.Sockets that carries pushes.
 type Sockets interface {
 	Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage)
 	Online(u parley.UserID, but wire.SessionID) bool

@@ -28,7 +28,7 @@ const (
 	rateSend = 7
 )
 
-// Sockets is the part of cluster.Sockets that finds and notifies devices.
+// Sockets is the part of leader.Sockets that finds and notifies devices.
 type Sockets interface {
 	Device(session wire.SessionID) (parley.DeviceID, bool)
 	Sessions(u parley.UserID, into []wire.SessionID) []wire.SessionID

@@ -33,7 +33,7 @@ const (
 	revocationsEvery = time.Second
 )
 
-// Sockets is the part of cluster.Sockets that finds and notifies devices.
+// Sockets is the part of leader.Sockets that finds and notifies devices.
 type Sockets interface {
 	Device(session wire.SessionID) (parley.DeviceID, bool)
 	Sessions(u parley.UserID, into []wire.SessionID) []wire.SessionID
@@ -43,8 +43,11 @@ type Sockets interface {
 
 // KeyStats has the fields of cluster.KeyStats.
 type KeyStats struct {
-	Uploads, OneTime, LastResort, RateLimited uint64
-	Revocations                               int
+	Uploads     uint64 // accepted requests with key packages
+	OneTime     uint64 // one-time packages handed out
+	LastResort  uint64 // last-resort packages handed out
+	RateLimited uint64 // claims and uploads rejected by a user's rate limit
+	Revocations int    // signature keys whose conversations were not all marked at the last check
 }
 
 // Keys handles the requests to the key directory.

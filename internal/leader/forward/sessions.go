@@ -7,7 +7,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Sockets is the part of cluster.Sockets that answers a session.
+// Sockets is the part of leader.Sockets that answers a session.
 type Sockets interface {
 	Reply(session wire.SessionID, m *wire.ServerMessage)
 	Device(session wire.SessionID) (parley.DeviceID, bool)

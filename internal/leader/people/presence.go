@@ -19,7 +19,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Sockets is the part of cluster.Sockets that finds, notifies and closes sessions.
+// Sockets is the part of leader.Sockets that finds, notifies and closes sessions.
 type Sockets interface {
 	Hint(to []wire.SessionID, m *wire.ServerMessage)
 	Sessions(u parley.UserID, into []wire.SessionID) []wire.SessionID

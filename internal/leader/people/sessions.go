@@ -17,7 +17,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Registry counts the sessions of this shard's users; see cluster.Presence.
+// Registry counts the sessions of this shard's users; see leader.Presence.
 type Registry interface {
 	Connect(u parley.UserID, d parley.DeviceID)
 	Disconnect(u parley.UserID, d parley.DeviceID)
@@ -54,7 +54,7 @@ func (elsewhereError) Unwrap() error { return parley.Unavailable }
 // HomePartition lets the link redirect the login.
 func (e elsewhereError) HomePartition() parley.PartitionID { return e.home }
 
-// Authenticate verifies a token and logs its device in; see cluster.Router.Authenticate.
+// Authenticate verifies a token and logs its device in; see leader.Router.Authenticate.
 func (s *Sessions) Authenticate(
 	ctx context.Context, token string, d *wire.Device,
 ) (who parley.Identity, welcome *wire.Welcome, expires time.Time, err error) {

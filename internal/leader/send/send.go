@@ -26,7 +26,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Options are the parts and limits of a Path. cluster.Options describes the limits.
+// Options are the parts and limits of a Path. leader.Options describes the limits.
 type Options struct {
 	Service *chat.Service
 	Pool    *work.Pool

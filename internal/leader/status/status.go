@@ -17,7 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/shard"
 )
 
-// Registry knows which of this shard's users are online; see cluster.Presence.
+// Registry knows which of this shard's users are online; see leader.Presence.
 type Registry interface {
 	Online(ctx context.Context, users []parley.UserID, into []bool) error
 	Watch(users []parley.UserID)

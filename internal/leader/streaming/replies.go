@@ -35,7 +35,7 @@ const (
 // ErrTooMany explains parley.TooLarge in the outcome of a placeholder.
 var ErrTooMany = fmt.Errorf("%w: too many streamed replies are open; finish one, or send an ordinary message", parley.TooLarge)
 
-// Sockets is the part of cluster.Sockets that carries hints.
+// Sockets is the part of leader.Sockets that carries hints.
 type Sockets interface {
 	Hint(to []wire.SessionID, m *wire.ServerMessage)
 	Flush()

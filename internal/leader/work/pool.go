@@ -38,7 +38,7 @@ type Job struct {
 	size  int   // of the request, as taken from Pool.large
 }
 
-// Options are the limits of a pool. cluster.Options describes them.
+// Options are the limits of a pool. leader.Options describes them.
 type Options struct {
 	Workers, QueueMax, UserQueueMax int
 	// UserWorkers is how many workers one user may occupy. Default: a quarter of them.

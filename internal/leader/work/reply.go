@@ -14,15 +14,24 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Sockets is the part of cluster.Sockets that carries replies.
+// Sockets is the part of leader.Sockets that carries replies.
 type Sockets interface {
 	Reply(session wire.SessionID, m *wire.ServerMessage)
 	Flush()
 }
 
-// Leadership confirms that this node still leads; see cluster.Leadership.
+// Leadership is one term in which this node leads a shard. A node can be deposed without
+// knowing it, and its state is then out of date. So a request that does not pass through the
+// log gets its final answer only after a majority has confirmed the leader, either before or
+// after the state was read.
+//
+// The owner of the router must end all sessions when the term ends: requests that cannot be
+// confirmed get no answer, so that their gateways take them to the next leader.
 type Leadership interface {
+	// Confirm calls f with nil once a majority has confirmed that this node led at some time
+	// after the call. Calls are answered in order. f must not wait.
 	Confirm(f func(error))
+	// Wait is Confirm for callers that can wait.
 	Wait(ctx context.Context) error
 }
 

@@ -2,7 +2,7 @@
 // that each can be restarted alone. docs/internals/format/link.md has its bytes.
 //
 //	hub := link.NewHub(link.HubOptions{})       // with the store: the sockets of
-//	router := cluster.New(hub, verify, options) // its router
+//	router := leader.New(hub, verify, options) // its router
 //	hub.Start(router)
 //	http.Handle(link.Path, hub)                 // takes gateways in
 //

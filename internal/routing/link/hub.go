@@ -100,7 +100,7 @@ func (o HubOptions) withDefaults() HubOptions {
 }
 
 // Hub is the sockets of all gateways that have a link to this process. It is a
-// cluster.Sockets.
+// leader.Sockets.
 type Hub struct {
 	options HubOptions
 	backend Backend

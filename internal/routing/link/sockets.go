@@ -11,7 +11,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Reply implements cluster.Sockets.
+// Reply implements leader.Sockets.
 func (h *Hub) Reply(session wire.SessionID, m *wire.ServerMessage) {
 	p := h.port(session)
 	h.owed.at(h.number(session) - 1).Add(-1)
@@ -59,7 +59,7 @@ type address struct {
 
 var addresses = sync.Pool{New: func() any { return new(address) }}
 
-// Push implements cluster.Sockets. Each gateway with a session of the users gets
+// Push implements leader.Sockets. Each gateway with a session of the users gets
 // the message once.
 func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage) {
 	if h.fanout != nil {
@@ -147,7 +147,7 @@ func (p *port) dropped(pushes int) {
 	p.out.beatLater()
 }
 
-// Hint implements cluster.Sockets.
+// Hint implements leader.Sockets.
 func (h *Hub) Hint(to []wire.SessionID, m *wire.ServerMessage) {
 	if len(to) == 0 {
 		return
@@ -181,7 +181,7 @@ func (p *port) hint(to []wire.SessionID, item []byte) {
 	p.touch()
 }
 
-// Online implements cluster.Sockets.
+// Online implements leader.Sockets.
 func (h *Hub) Online(u parley.UserID, but wire.SessionID) bool {
 	for _, s := range h.people.of(u) {
 		if s.session != but {
@@ -191,7 +191,7 @@ func (h *Hub) Online(u parley.UserID, but wire.SessionID) bool {
 	return false
 }
 
-// Sessions implements cluster.Sockets.
+// Sessions implements leader.Sockets.
 func (h *Hub) Sessions(u parley.UserID, into []wire.SessionID) []wire.SessionID {
 	for _, s := range h.people.of(u) {
 		into = append(into, s.session)
@@ -199,7 +199,7 @@ func (h *Hub) Sessions(u parley.UserID, into []wire.SessionID) []wire.SessionID 
 	return into
 }
 
-// Device implements cluster.Sockets.
+// Device implements leader.Sockets.
 func (h *Hub) Device(session wire.SessionID) (parley.DeviceID, bool) {
 	if p := h.port(session); p != nil {
 		if s := p.seat(session); s != nil {
@@ -209,7 +209,7 @@ func (h *Hub) Device(session wire.SessionID) (parley.DeviceID, bool) {
 	return parley.DeviceID{}, false
 }
 
-// EndDevice implements cluster.Sockets. All gateways are told: one may be about to
+// EndDevice implements leader.Sockets. All gateways are told: one may be about to
 // let the device in. One that has no link now hears of it when it opens the session.
 func (h *Hub) EndDevice(u parley.UserID, d parley.DeviceID, code wire.CloseCode, reason string) {
 	h.shutOut.note(ended{u, d, h.now(), code, reason})
@@ -222,7 +222,7 @@ func (h *Hub) EndDevice(u parley.UserID, d parley.DeviceID, code wire.CloseCode,
 	}
 }
 
-// Flush implements cluster.Sockets.
+// Flush implements leader.Sockets.
 func (h *Hub) Flush() {
 	for p := h.dirty.pop(); p != nil; p = h.dirty.pop() {
 		p.out.flush()

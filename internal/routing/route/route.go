@@ -19,7 +19,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// Leader serves the requests of one shard: a link.Uplink, or a cluster.Router in this process.
+// Leader serves the requests of one shard: a link.Uplink, or a leader.Router in this process.
 // The methods are those of gateway.Backend.
 type Leader interface {
 	Authenticate(ctx context.Context, token string, device *wire.Device) (parley.Identity, *wire.Welcome, time.Time, error)

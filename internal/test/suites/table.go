@@ -121,7 +121,7 @@ var unnamedInputs = map[string][]string{
 var bundleTests = map[string]string{"node": "TestPage.*|TestMessenger.*"}
 
 // racePackages are the message path, whose tests also run with -race and -short.
-var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/routing/route", "gateway", "internal/routing/link"}
+var racePackages = []string{"wal", "engine", "internal/leader/...", "internal/routing/route", "gateway", "internal/routing/link"}
 
 // computePackages have no test that a stall can fail: they use a simulated clock or none.
 var computePackages = []string{
@@ -142,6 +142,6 @@ var slowest = []string{
 	"node", e2eeTests, "web-test", clusterTests, "kotlin-test", "internal/leader/presence", "internal/test/compat", crashTests, "race:engine",
 	"rest-check", "react-native-test", "cmd/parley", "internal/test/apitest", "bench", "js-scenarios", "client/e2ee", "react-test",
 	"js-test/lost-phone", "js-test/resend", "js-test/encryption", "js-test/backup", "js-test/devices", "js-test/browser",
-	"go-scenarios", "server-sdks-test", "internal/events/notify", "internal/events/kafka", "cluster", "race:cluster", "gateway",
+	"go-scenarios", "server-sdks-test", "internal/events/notify", "internal/events/kafka", "internal/leader", "race:internal/leader", "gateway",
 	"race:gateway", "bench/sockets", "internal/rest", "race:wal", "internal/test/wsconform", "tiering/object", "js-test",
 }
