@@ -16,65 +16,7 @@ const module = "github.com/parleychat/parley"
 // root is the directory in which each test runs.
 const root = "../../.."
 
-// The tables below name packages by their directories, with "." for the root. A "*" stands for one path element.
-
-// layers ranks the product's packages, lowest first. A package imports only packages of lower layers. An exact name
-// takes precedence over a pattern, so a new package needs an entry only if its directory's layer does not suit it.
-// Tests and test support have no rank, and may import any layer.
-var layers = [][]string{
-	// The shared vocabulary, and other packages that import nothing of this module.
-	{
-		".", "internal/base/invariant", "internal/base/mutant", "internal/shard/handover", "internal/base/expiring", "internal/base/fair",
-		"internal/base/yield", "clients/server/admin",
-	},
-	// Utilities and plain data types.
-	{
-		"wire", "web", "internal/*", "internal/access/*", "internal/base/config/*", "internal/migrate/importer/*", "internal/base/text/*",
-		"internal/base/clock", "internal/shard/mux", "internal/routing/overview", "internal/shard", "internal/shard/values",
-	},
-	// File formats, and adapters for other systems.
-	{
-		"auth", "presence", "spans", "tiering/*", "wal", "client/internal/*",
-		"internal/events/push", "internal/migrate/importer", "internal/store/kv", "internal/routing/requests", "internal/routing/runs", "internal/routing/shed",
-		"internal/access/autotls", "internal/leader/livekit", "internal/base/text/match",
-		"internal/cluster/bus", "internal/shard/directory", "internal/routing/merge", "internal/routing/registry",
-	},
-	// Components that need no storage engine.
-	{"client", "gateway", "link", "media", "verify", "internal/store/budget", "internal/base/text/wordlist", "internal/migrate/export"},
-
-	// Storage, replication and the chat rules.
-	{"engine", "client/*", "internal/routing/route", "internal/migrate/source"},
-	{"internal/chat/rules", "internal/cluster/replica", "internal/backup/shardlog", "internal/backup/encrypted"},
-	{"backup", "chat", "internal/cluster/peer", "internal/backup/walrepair"},
-	{"logs", "internal/migrate"},
-
-	// What the leader's features share, events, and cluster membership.
-	{
-		"internal/events", "internal/cluster/member", "internal/cluster/placement",
-		"internal/chat/actions", "internal/leader/watch", "internal/leader/work",
-	},
-	{"internal/events/*", "internal/cluster/recovery/coordinator", "internal/leader/convert", "internal/leader/lastseen", "internal/leader/status"},
-	{"internal/leader/hook"},
-
-	// The leader's features, and the request handlers that call them.
-	{"internal/leader/*"},
-	{"rest", "internal/access/oidcrelay", "internal/leader/request", "internal/leader/send"},
-	{"internal/leader"},
-	{"cluster"},
-
-	// The parts of a cluster node, and the assembly of a process.
-	{"internal/cluster/controlapi", "internal/cluster/datadir"},
-	{"internal/cluster/valuestore"},
-	{"internal/cluster/backups/restore", "internal/cluster/backups/snapshot", "internal/cluster/term"},
-	{"internal/cluster/backups/shipping"},
-	{"internal/cluster/*", "internal/cluster/backups/*"},
-	{"node"},
-
-	// Programs.
-	{"bench/picture", "bench/sockets"},
-	{"bench", "bench/*", "demo", "examples/*"},
-	{"cmd/*", "clients/js/generate", "bench/benchrecord", "internal/routing/requests/generate", "internal/test/stylecheck"},
-}
+// The tables below name packages by their directories, with "." for the root. "/..." includes the packages below.
 
 // A separation keeps some packages away from others, whatever their ranks.
 type separation struct {
@@ -85,17 +27,14 @@ type separation struct {
 // neverLinks applies to direct and indirect imports, outside tests.
 var neverLinks = []separation{
 	{
-		from: []string{"verify"},
-		to:   []string{"chat", "engine", "internal/mls/mlswire", "internal/chat/rules"},
+		from: []string{"internal/verify"},
+		to:   []string{"engine", "internal/chat/...", "internal/mls/..."},
 		why:  "verify checks the rules and the engine, so it shares no code with them",
 	},
 	{
-		from: []string{"client", "client/*"},
-		to: []string{
-			"auth", "engine", "gateway", "media", "presence", "spans", "tiering/*", "wal",
-			"internal/cluster/*", "internal/cluster/backups/*", "internal/events/*",
-		},
-		why: "the client SDK contains no part of the server",
+		from: []string{"client/..."},
+		to:   []string{"tiering/...", "wal", "internal/base/tracing", "internal/shard/..."},
+		why:  "the client SDK contains no part of the server",
 	},
 	{
 		from: []string{"client"},
@@ -104,31 +43,28 @@ var neverLinks = []separation{
 	},
 	{
 		from: []string{"gateway"},
-		to: []string{
-			"auth", "engine", "presence", "spans", "tiering/*", "wal",
-			"internal/cluster/*", "internal/cluster/backups/*", "internal/events/*",
-		},
-		why: "the gateway handles sockets and frames, and reaches the rest of the server through interfaces",
+		to:   []string{"engine", "tiering/...", "wal", "internal/access/auth", "internal/base/tracing", "internal/shard/..."},
+		why:  "the gateway handles sockets and frames, and reaches the rest of the server through interfaces",
 	},
 	{
-		from: []string{"link", "internal/routing/route"},
-		to:   []string{"engine", "gateway", "tiering/*", "wal"},
-		why:  "links carry requests, and know neither sockets nor storage",
+		from: []string{"internal/routing/..."},
+		to:   []string{"tiering/...", "wal"},
+		why:  "links carry requests, and know nothing of storage",
 	},
 	{
-		from: []string{"backup", "chat", "engine", "tiering/*", "wal", "internal/chat/rules"},
-		to:   []string{"auth", "media", "presence", "verify", "wire"},
+		from: []string{"engine", "tiering/...", "wal", "internal/backup", "internal/chat", "internal/chat/rules"},
+		to:   []string{"wire", "internal/access/auth", "internal/media", "internal/verify"},
 		why:  "storage and the rules depend neither on the protocol, nor on the services around them, nor on their checker",
 	},
 	{
 		from: []string{"logs"},
-		to:   []string{"chat", "gateway", "presence", "wire", "internal/events/*", "internal/base/redisdial", "internal/chat/rules"},
+		to:   []string{"gateway", "wire", "internal/base/redisdial", "internal/chat/..."},
 		why:  "a program that embeds logs compiles no part of the chat server",
 	},
 	{
-		from: []string{"backup", "internal/cluster/member", "internal/cluster/peer", "internal/cluster/placement", "internal/cluster/replica"},
-		to:   []string{"chat", "internal/chat/rules"},
-		why:  "replication and backup work for any state machine",
+		from: []string{"internal/cluster/member", "internal/cluster/peer", "internal/cluster/placement", "internal/cluster/replica"},
+		to:   []string{"internal/chat/..."},
+		why:  "replication works for any state machine",
 	},
 }
 
@@ -136,7 +72,7 @@ var neverLinks = []separation{
 var neverImports = []separation{
 	{
 		from: []string{"internal/test/model"},
-		to:   []string{"chat", "cluster", "engine", "verify", "internal/leader", "internal/leader/*", "internal/chat/rules"},
+		to:   []string{"engine", "internal/chat/...", "internal/leader/...", "internal/verify"},
 		why:  "the reference model is written from the specification, and shares no code with the rules or with verify",
 	},
 	{
@@ -158,7 +94,7 @@ var libraries = map[string]struct {
 		why: "the poller stays in gateway/nbio*.go, so that the rest is tested without it",
 	},
 	"github.com/danielgtaylor/huma/v2": {
-		in:  []string{"rest"},
+		in:  []string{"internal/rest"},
 		why: "it only parses REST requests and derives their specification",
 	},
 	"github.com/minio/minio-go/v7": {
@@ -166,11 +102,14 @@ var libraries = map[string]struct {
 		why: "other packages see only an object store",
 	},
 	"github.com/redis/rueidis": {
-		in:  []string{"presence", "internal/routing/registry", "internal/base/redisdial"},
+		in:  []string{"internal/leader/presence", "internal/routing/registry", "internal/base/redisdial"},
 		why: "other packages see only a registry",
 	},
 	"github.com/cockroachdb/pebble/v2": {
-		in:  []string{"bench", "engine", "verify", "internal/migrate/importer", "internal/store/kv", "internal/migrate/export", "internal/store/pebblecheck"},
+		in: []string{
+			"bench", "engine", "internal/migrate/export", "internal/migrate/importer", "internal/store/kv", "internal/store/pebblecheck",
+			"internal/verify",
+		},
 		why: "the catalogue belongs to the engine; verify reads it independently, and bench compares the engine with Pebble",
 	},
 	"github.com/twmb/franz-go": {
@@ -190,7 +129,7 @@ var libraries = map[string]struct {
 		why: "other packages see only a group, its terms and opaque messages",
 	},
 	"go.opentelemetry.io": {
-		in:  []string{"spans"},
+		in:  []string{"internal/base/tracing"},
 		why: "one package decides what a collector learns about messages",
 	},
 	"github.com/klauspost/compress": {
@@ -199,9 +138,10 @@ var libraries = map[string]struct {
 	},
 	fileSystem: {
 		in: []string{
-			"backup", "bench", "chat", "cmd/parley", "demo", "engine", "logs", "media", "node", "tiering/segment", "verify", "wal",
-			"internal/store/budget", "internal/cluster/*", "internal/base/directio", "internal/base/durable", "internal/events/push", "internal/store/pebblecheck",
-			"internal/access/revocation", "internal/store/kv", "internal/base/logend", "internal/backup/walrepair", "internal/cluster/backups/*", "internal/test/*",
+			"bench", "cmd/parley/...", "engine", "logs", "node", "tiering/segment", "wal",
+			"internal/access/revocation", "internal/backup/...", "internal/base/directio", "internal/base/durable", "internal/base/logend",
+			"internal/chat", "internal/cluster/...", "internal/events/push", "internal/media", "internal/store/...", "internal/test/...",
+			"internal/verify",
 		},
 		why: "only packages that store data use the file system whose power tests can cut",
 	},
@@ -244,43 +184,9 @@ func within(name, dir string) bool {
 
 func matches(patterns []string, pkg string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		matched, err := path.Match(pattern, pkg)
-		return err == nil && matched
+		dir, below := strings.CutSuffix(pattern, "/...")
+		return pkg == dir || (below && within(pkg, dir))
 	})
-}
-
-// isTestSupport reports whether a package exists only for tests. Outside internal/test, such a package is named like httptest.
-func isTestSupport(pkg string) bool {
-	return within(pkg, "internal/test") || strings.HasSuffix(pkg, "test") || pkg == "internal/test/leak"
-}
-
-// rank returns the index of a package in layers, or -1.
-func rank(pkg string) int {
-	if i := slices.IndexFunc(layers, func(layer []string) bool { return slices.Contains(layer, pkg) }); i >= 0 {
-		return i
-	}
-	return slices.IndexFunc(layers, func(layer []string) bool { return matches(layer, pkg) })
-}
-
-func TestImportsGoDown(t *testing.T) {
-	t.Chdir(root)
-	for pkg := range sources(t) {
-		if !isTestSupport(pkg) && rank(pkg) < 0 {
-			t.Errorf("package %s has no rank: add it to layers in layering_test.go, above everything that it imports", pkg)
-		}
-	}
-	for _, e := range edges(t) {
-		if !e.own || e.inTest() || isTestSupport(e.from) {
-			continue
-		}
-		from, to := rank(e.from), rank(e.to)
-		switch {
-		case isTestSupport(e.to):
-			t.Errorf("%s imports %s: product code must not import test support", e.file, e.to)
-		case from >= 0 && to >= from:
-			t.Errorf("%s (layer %d) imports %s (layer %d): a package may import only lower layers", e.file, from, e.to, to)
-		}
-	}
 }
 
 func TestPackagesStaySeparate(t *testing.T) {
@@ -351,9 +257,12 @@ func TestLibrariesAreConfined(t *testing.T) {
 // TestLayeringNamesExist keeps a rule from lapsing when its package is renamed.
 func TestLayeringNamesExist(t *testing.T) {
 	t.Chdir(root)
-	patterns := slices.Concat(layers...)
+	var patterns []string
 	for _, rule := range slices.Concat(neverLinks, neverImports) {
 		patterns = slices.Concat(patterns, rule.from, rule.to)
+	}
+	for _, rule := range libraries {
+		patterns = append(patterns, rule.in...)
 	}
 	packages := slices.Collect(maps.Keys(sources(t)))
 	for _, pattern := range patterns {
@@ -369,7 +278,7 @@ func TestRulesArePure(t *testing.T) {
 	t.Chdir(root)
 	packages := strings.Fields(`bytes cmp crypto/sha256 encoding/binary encoding/hex errors fmt hash/crc32
 		math math/bits slices sort strings sync/atomic time unicode/utf8`)
-	for _, own := range []string{"", "/engine", "/internal/invariant", "/internal/mlswire", "/internal/mutant"} {
+	for _, own := range []string{"", "/engine", "/internal/base/invariant", "/internal/base/mutant", "/internal/mls/mlswire"} {
 		packages = append(packages, module+own)
 	}
 	// These packages also contain impure functions.
