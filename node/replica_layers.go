@@ -69,8 +69,10 @@ type layers struct {
 func (r *Replica) startLayers(s *term.Serving, own *settings.Leader) (*chat.Service, term.Layers, error) {
 	t, keys := s.Term, r.keys.Load()
 	l := &layers{
-		shardLeader: shardLeader{config: r.config.Config, node: r, term: t, peers: s.Peers, verifier: keys.verifier, development: keys.development},
-		serving:     s, settings: own,
+		shardLeader: shardLeader{
+			config: r.config.Config, node: r, term: t, peers: s.Peers, verifier: keys.verifier, development: keys.development,
+		},
+		serving: s, settings: own,
 	}
 	c := &l.config
 	if err := l.hook.build(c); err != nil {

@@ -136,7 +136,9 @@ func (c *Config) convert(ctx context.Context, e *engine.Engine) error {
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}
-	values, err := valuestore.Import(ctx, c.Data, c.Media, func(_, _ int, done, total int64) { c.Progress("uploading attachments", done, total) })
+	values, err := valuestore.Import(ctx, c.Data, c.Media, func(_, _ int, done, total int64) {
+		c.Progress("uploading attachments", done, total)
+	})
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}

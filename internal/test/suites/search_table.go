@@ -20,7 +20,8 @@ var searchTable = []row{
 	{name: "crash-long/disk-errors", dir: "engine", tests: "TestInjectedErrors", env: "PARLEY_INJECT_STEP=1"},
 	{name: "crash-long/flipped-bits", dir: "internal/verify", tests: "TestEveryFlippedBit", env: "PARLEY_FLIPS=1"},
 	{name: "crash-counts", dir: "internal/verify", tests: "TestCounts", env: "PARLEY_MESSAGES=1000000 PARLEY_CRASHES=50"},
-	{name: "crash-tiers", dir: "internal/verify", tests: "TestTiersUnderFaults", env: "PARLEY_TIER_FAULTS=1000 PARLEY_SEED=$FIRST_SEED", parts: 5},
+	{name: "crash-tiers", dir: "internal/verify", tests: "TestTiersUnderFaults",
+		env: "PARLEY_TIER_FAULTS=1000 PARLEY_SEED=$FIRST_SEED", parts: 5},
 	{name: "crash-events", dir: crashTests, tests: "TestEventsSurviveKills"},
 	{name: "cluster-faults", dir: clusterTests, tests: "TestFaults"},
 

@@ -125,7 +125,8 @@ var racePackages = []string{"wal", "engine", "internal/leader/...", "internal/ro
 
 // computePackages have no test that a stall can fail: they use a simulated clock or none.
 var computePackages = []string{
-	".", "internal/test/repository", "internal/verify", "wire", "tiering/segment", "internal/chat/rules", "internal/test/sim", "internal/test/clustersim",
+	".", "internal/verify", "wire", "tiering/segment", "internal/chat/rules",
+	"internal/test/repository", "internal/test/sim", "internal/test/clustersim",
 	"internal/base/clock", "internal/shard/directory", "internal/cluster/member", "internal/routing/merge", "internal/shard/mux",
 	"internal/cluster/peer", "internal/cluster/placement", "internal/cluster/replica", "internal/cluster/resize",
 	"internal/routing/route", "internal/shard", "internal/backup/shardlog",
@@ -142,6 +143,6 @@ var slowest = []string{
 	"node", e2eeTests, "web-test", clusterTests, "kotlin-test", "internal/leader/presence", "internal/test/compat", crashTests, "race:engine",
 	"rest-check", "react-native-test", "cmd/parley", "internal/test/apitest", "bench", "js-scenarios", "client/e2ee", "react-test",
 	"js-test/lost-phone", "js-test/resend", "js-test/encryption", "js-test/backup", "js-test/devices", "js-test/browser",
-	"go-scenarios", "server-sdks-test", "internal/events/notify", "internal/events/kafka", "internal/leader", "race:internal/leader", "gateway",
-	"race:gateway", "bench/sockets", "internal/rest", "race:wal", "internal/test/wsconform", "tiering/object", "js-test",
+	"go-scenarios", "server-sdks-test", "internal/events/notify", "internal/events/kafka", "internal/leader", "race:internal/leader",
+	"gateway", "race:gateway", "bench/sockets", "internal/rest", "race:wal", "internal/test/wsconform", "tiering/object", "js-test",
 }
