@@ -96,7 +96,7 @@ func (s *Service) amendFound(ctx context.Context, by parley.Identity, f *found, 
 // Edit gives one of the user's own messages another body, while the time for that is not
 // over. Those before stay readable by Edits.
 func (s *Service) Edit(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, body []byte) error {
-	if by.User.IsZero() { // the backend calls EditAny
+	if by.User.IsZero() { // the backend calls Revise
 		return parley.NotMember
 	}
 	return s.Revise(ctx, by, c, seq, Revision{Body: body})

@@ -9,12 +9,8 @@ import (
 	"github.com/parleychat/parley/internal/chat/rules"
 )
 
-// EditAny replaces the body of any plaintext message, for the backend of its tenant. The edit
+// editAny replaces the body of any plaintext message, for the backend of its tenant. The edit
 // window does not apply, and the author need not be a member any more.
-func EditAny(ctx context.Context, s *Service, tenant parley.TenantID, c parley.ConversationID, seq parley.Seq, body []byte) error {
-	return s.Revise(ctx, parley.Identity{Tenant: tenant}, c, seq, Revision{Body: body})
-}
-
 func (s *Service) editAny(ctx context.Context, backend parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) error {
 	f, err := s.targetFor(ctx, backend, c, seq)
 	if err != nil {

@@ -108,7 +108,7 @@ func (to Revision) complete(f *found) (body []byte, card string, err error) {
 	return body, *to.Card, err
 }
 
-// Revise is Service.Edit, or for the backend EditAny, that can also change the card. If the backend
+// Revise is Service.Edit, or for the backend editAny, that can also change the card. If the backend
 // changes only the card, the message does not show as edited.
 func (s *Service) Revise(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) (err error) {
 	const tries = 8

@@ -94,22 +94,6 @@ type logReader struct {
 	scanned  int                     // bytes
 }
 
-// Log returns a page of a group log, from an entry on. With welcome, the page starts at the first
-// handshake from there on that adds the device. A page can be empty although more follows.
-// It omits notes.
-func (g Groups) Log(
-	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, from uint64, welcome bool,
-) (GroupLog, error) {
-	return g.ReadLog(ctx, by, device, c, LogQuery{From: from, Welcome: welcome})
-}
-
-// LogWithNotes is Log for a device that also reads notes.
-func (g Groups) LogWithNotes(
-	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, from uint64, welcome bool,
-) (GroupLog, error) {
-	return g.ReadLog(ctx, by, device, c, LogQuery{From: from, Welcome: welcome, Notes: true})
-}
-
 // LogQuery selects a page of a group log.
 type LogQuery struct {
 	From    uint64
@@ -118,7 +102,7 @@ type LogQuery struct {
 	Notes, Annotations bool // include these entries, which older clients do not know
 }
 
-// ReadLog is Log with all options.
+// ReadLog returns a page of a group log. A page can be empty although more follows.
 func (g Groups) ReadLog(
 	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, q LogQuery,
 ) (GroupLog, error) {

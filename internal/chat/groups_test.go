@@ -93,7 +93,7 @@ func (r *sealedRoom) entries(by Login) (all []GroupEntry, pages int) {
 	r.t.Helper()
 	for page := (GroupLog{More: true}); page.More; pages++ {
 		var err error
-		page, err = r.groups().Log(r.t.Context(), by.Identity, groupDevice, r.c, page.Next, false)
+		page, err = r.groups().ReadLog(r.t.Context(), by.Identity, groupDevice, r.c, LogQuery{From: page.Next})
 		r.check(err)
 		all = append(all, page.Entries...)
 	}
@@ -259,7 +259,7 @@ func TestGroupLogKeepsTheLastHandshakes(t *testing.T) {
 	if len(all) != 1+HandshakesKept || pages != 6 || all[0].Seq != seq || all[1].Handshake.Count != 3 || all[1].After != seq {
 		t.Errorf("%d entries in %d pages, from %+v", len(all), pages, all[:2])
 	}
-	page, err := r.groups().Log(ctx, bob.Identity, groupDevice, r.c, 1, true)
+	page, err := r.groups().ReadLog(ctx, bob.Identity, groupDevice, r.c, LogQuery{From: 1, Welcome: true})
 	if err != nil || page.More || page.Entries != nil || page.Next != HandshakesKept+4 {
 		t.Errorf("the search for a dropped welcome returned %+v, %v", page, err)
 	}

@@ -25,7 +25,7 @@ func (r *sealedRoom) notes(by Login) (notes []GroupEntry, pages int) {
 	r.t.Helper()
 	for page := (GroupLog{More: true}); page.More; pages++ {
 		var err error
-		page, err = r.groups().LogWithNotes(r.t.Context(), by.Identity, groupDevice, r.c, page.Next, false)
+		page, err = r.groups().ReadLog(r.t.Context(), by.Identity, groupDevice, r.c, LogQuery{From: page.Next, Notes: true})
 		r.check(err)
 		notes = append(notes, slices.DeleteFunc(page.Entries, func(e GroupEntry) bool { return !e.Note })...)
 	}
