@@ -45,12 +45,6 @@ function lockoutOf({ name, detail = "" }: Problem, idToken: string): string | un
   return undefined;
 }
 
-/** Explains an old node's refusal of a key for all tenants. A newer one names the kind of key. */
-function oldNodeOf({ detail = "" }: Problem, key: string): string | undefined {
-  const old = isForAllTenants(key) && detail.endsWith("unknown or revoked API key");
-  return old ? "The server is older than release 0.7.0, and has no keys for all tenants." : undefined;
-}
-
 function explain(status: number, { name = "", detail = "", flaws = [] }: Problem): string {
   const scope = /API key lacks the scope "(\w+)"/.exec(detail)?.[1];
   if (scope) return `This API key lacks the scope “${scope}”. Sign in with a key that has it.`;
@@ -147,7 +141,7 @@ export class Api {
     });
     if (response.ok) return response;
     const problem = (await response.json().catch(() => ({}))) as Problem;
-    const lockout = isKey ? oldNodeOf(problem, bearer) : lockoutOf(problem, bearer);
+    const lockout = isKey ? undefined : lockoutOf(problem, bearer);
     const error = new ApiError(lockout ?? explain(response.status, problem), response.status, problem.name);
     if (lockout || response.status === 401) this.#onRefused(error);
     throw error;

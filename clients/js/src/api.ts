@@ -44,7 +44,7 @@ export type Permission =
   | "add_members" | "invite" | "describe" | "set_metadata" | "set_timer" | "leave" | "delete_any"
   | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions" | "pin" | "thread" | "poll" | "call";
 
-/** Something that an older server lacks, or that its operator must turn on. */
+/** Something that a server offers. Its operator must turn on `link_previews`, `owner_rooms` and `calls`. */
 export type Feature = "cards" | "controls" | "pins" | "polls" | "threads" | "link_previews" | "waiting" | "rooms" | "owner_rooms" | "calls"
   | "sorted_search" | "room_limits";
 
@@ -504,7 +504,7 @@ export interface SendOptions extends Extras {
   readonly card?: Card;
   /** Mentions each member of a group. By default only admins may. */
   readonly mentionsEveryone?: boolean;
-  /** The text is Markdown. Older apps and servers treat it as ordinary text. */
+  /** The text is Markdown. */
   readonly markdown?: boolean;
   /** The sequence of the message in whose thread it replies. That is also the default of `replyTo`. Channels have no threads. */
   readonly thread?: number;

@@ -183,7 +183,7 @@ export class Client implements ClientApi {
 
   /** Whether the server offered a feature in the last session. Without it, the feature's calls fail with `unsupported`. */
   supports(feature: Feature): boolean {
-    if (feature === "link_previews" && this.#fetchLink) return this.supports("cards");
+    if (feature === "link_previews" && this.#fetchLink) return true;
     return this.#mirror.features.includes(feature);
   }
 
@@ -215,9 +215,8 @@ export class Client implements ClientApi {
       : [kindNumber(body.kind), undefined, copyOf(body.data)];
     if (card && !(text ?? data)?.length) throw new ParleyError("bad_card", "a card needs a text, for notifications and older apps");
     if (markdown && data) throw new ParleyError("bad_request", "only a text message can be Markdown");
-    const name = card || mentionsEveryone || thread ? "sendExtended" : "send";
     const all = { ...also, card, mentionsEveryone, markdown, thread, threadOnly };
-    return (to, place) => this.#link.call(name, key ? to + key : randomHex(16), to, kind, text, data, { ...all, ...place });
+    return (to, place) => this.#link.call("send", key ? to + key : randomHex(16), to, kind, text, data, { ...all, ...place });
   }
 
   /** Sends a copy of a message. Later messages for the conversation wait while it is made. */
@@ -587,13 +586,8 @@ export class Client implements ClientApi {
 
   /** Freezes a group or channel, or changes its slow mode or permissions, if `Conversation.may` allows. Absent values stay. */
   async control(id: ConversationId, { frozen, slowMode, permissions, public: open, maxLength, joinedBefore }: ControlChange): Promise<void> {
-    const others = { frozen, slowMode, permissions: overridesOf(permissions) };
-    const limits = limitsOf(maxLength, joinedBefore);
-    // An older gateway drops these fields. Alone, the emptied request fails instead of reporting success.
-    if (limits) await this.#call("control", id, limits);
-    if (open !== undefined) await this.#call("control", id, { public: open });
-    if ((limits || open !== undefined) && frozen === undefined && slowMode === undefined && others.permissions.length === 0) return;
-    return this.#call("control", id, others);
+    const change = { frozen, slowMode, permissions: overridesOf(permissions), public: open, ...limitsOf(maxLength, joinedBefore) };
+    return this.#call("control", id, change);
   }
 
   /** Stops a member of a lower role from writing until a time in the future. `undefined` ends that. */
@@ -698,7 +692,7 @@ export class Client implements ClientApi {
     return this.#link.call("profiles", [...users]);
   }
 
-  /** Finds up to 50 current members of the user's groups by name. It fails with `unsupported` on a server before 0.6. */
+  /** Finds up to 50 current members of the user's groups by name. */
   async searchMembers(query: string): Promise<readonly FoundMember[]> {
     return this.#link.call("searchMembers", query);
   }

@@ -71,7 +71,7 @@ export interface EncryptionApi {
 
 /** This device's place in the user's account. */
 export interface Account {
-  /** Whether the user's account key has signed this device. `none` before the first connection, and on a server of 0.2.0. */
+  /** Whether the user's account key has signed this device. `none` before the first connection, and with a read-only token. */
   readonly state: "none" | "linked" | "unlinked";
   /** Whether this device holds the account key, and so can link others. */
   readonly canLink: boolean;

@@ -9,7 +9,7 @@ export function pushApi(link: () => Link): PushApi {
     async set(address) {
       const provider = pushProviders.indexOf(address.provider);
       if (provider < 1) throw new ParleyError("bad_request", `invalid push provider ${address.provider}`);
-      // An older gateway drops the topic. The address must then be missing too, or it would be registered for another app.
+      // With a topic, the protocol takes the address in a field of its own.
       await link().call("setPush", { ...address, provider, ...(address.topic && { address: "", topicAddress: address.address }) });
     },
     remove: () => link().call("setPush", {}),

@@ -63,8 +63,8 @@ export class Writer implements StreamedReply {
         offset += utf8(part).length;
       } catch (e) {
         const { code } = e as ParleyError;
-        // These two leave the text to finish: encryption was turned on, or the server is older than streaming.
-        if (this.#finishing || code === "encrypted" || code === "bad_request") return;
+        // If encryption was turned on, the text is left to finish.
+        if (this.#finishing || code === "encrypted") return;
         if (code === "wrong_offset") sent = offset = 0;
         else if (!["network", "interrupted", "overloaded", "unavailable", "stopping"].includes(code)) throw e;
       }
@@ -103,9 +103,7 @@ export class Writer implements StreamedReply {
     try {
       if (seq) return await link.call("finishText", id, seq, text);
     } catch (e) {
-      const { code } = e as ParleyError;
-      if (code === "bad_request") return link.call("edit", id, seq, text, undefined);
-      if (code !== "encrypted") throw e;
+      if ((e as ParleyError).code !== "encrypted") throw e;
     }
     await link.call("send", this.#draft, id, wire.KIND_TEXT, text, undefined, this.#extras);
   }

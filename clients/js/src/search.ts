@@ -68,10 +68,8 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
     p = { scopes, server: server ? new Uint8Array() : undefined, reached: Infinity, plain: !server, found: [], seen: new Set(), skipped };
   }
   const { found, seen, skipped, scopes } = p;
-  // An older gateway, or an older SDK in the tab with the connection, ignores `kinds`.
-  const hasKind = ({ message: m }: SearchHit) => !o.kinds?.length || [m, ...(m.attachments ?? [])].some((x) => o.kinds!.includes(x.kind));
   const take = (hits: readonly SearchHit[]) => {
-    for (const hit of hits.filter(hasKind)) if (seen.size < seen.add(hit.message.messageId).size) found.push(hit);
+    for (const hit of hits) if (seen.size < seen.add(hit.message.messageId).size) found.push(hit);
     found.sort(newestFirst);
   };
   const floor = (s: Scope) => (p.plain ? 1 : s.encrypted);
@@ -80,7 +78,7 @@ export async function search(link: Link, query: string, o: SearchOptions): Promi
   const serverReached = () => {
     // A conversation's plain messages are older than its encrypted ones.
     if (!p.server || filter.conversation) return -Infinity;
-    // A server that does not sort is trusted for a page at a time.
+    // A server that names no time is trusted for a page at a time.
     const last = found.filter((h) => h.message.seq < (encryptedFrom.get(h.conversation) ?? Infinity))[filter.limit - 1];
     return Math.min(p.reached, last ? sentAt(last) : Infinity);
   };

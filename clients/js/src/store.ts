@@ -326,7 +326,7 @@ export interface FileRecord {
   readonly id: string;
   readonly type: string;
   readonly size: number;
-  /** With it, the upload continues after a restart. An older SDK ignores it. */
+  /** With it, the upload continues after a restart. */
   ticket?: UploadTicket | undefined;
   /** The copy did not fit into the store, and is lost with the page. */
   inMemory?: true;

@@ -126,7 +126,7 @@ export class Upload {
         if (offset === total) return;
         answer = await this.#patch(ask, total);
       }
-      // A server before 0.7 takes only PUT, and so may a proxy.
+      // A proxy may pass only PUT, and so does a host without `request`.
       if (answer.status !== 405 && answer.status !== 501) throw this.#errorOf(answer);
       known = isProblem(answer);
     }
@@ -171,9 +171,9 @@ export class Upload {
     const { status } = answer;
     const error = (code: ParleyError["code"], more = "") => new ParleyError(code, `upload failed: HTTP ${status}${more}`);
     if (status === 413) return error("too_large");
-    if (status === 429 || (status === 409 && !answer.offset)) return error("overloaded");
+    if (status === 429) return error("overloaded");
     if (status >= 500) return error("unavailable");
-    // A server before 0.7 ends a slow upload with 400.
+    // A body that breaks off behind a proxy gets 400.
     if (status === 408 || status === 400) return new ParleyError("network", "upload timed out");
     if (status < 400 || !isProblem(answer)) return error("network", " is not Parley's answer");
     if (status === 403 || status === 404) this.#ticket = { ...this.#ticket!, url: "" };

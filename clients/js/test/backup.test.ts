@@ -210,16 +210,11 @@ describe("a new backup", () => {
 });
 
 describe("revoked devices", { concurrency: 4 }, () => {
-  for (const route of ["revokeDevice", "revoke", "revokeDevice on a server that reports no keys"]) {
+  for (const route of ["revokeDevice", "revoke"]) {
     test(`restoring after ${route} replaces the account key, and keeps the recovery code`, async () => {
       const { phone, id, code } = await backedUp("stolen-" + route.length);
       await phone.c.close();
       const [next, files] = [new Device(parley, phone.user), await Files.of(parley, phone.user)];
-      if (route.endsWith("no keys")) {
-        next.incoming = (m) => [
-          m.devices ? { ...m, devices: { devices: m.devices.devices.map((d) => ({ ...d, key: new Uint8Array() })) } } : m,
-        ];
-      }
       await signIn(next);
       const stolen = await files.deviceList();
       await (route === "revoke" ? next.c.revoke(phone.c.device) : next.c.encryption.revokeDevice(phone.c.device));

@@ -150,3 +150,25 @@ test(
     assert.equal(c.drafts(room())[0]!.status, "queued");
   }),
 );
+
+test(
+  "drafts that 0.7.0 has stored as failed while they waited for an upload are sent",
+  withFake(async (fake, t) => {
+    const [server, store] = [slowServer(t), new MemoryStore()];
+    const { c, s } = await fake.online([state()], { store });
+    await c.sendFile(room(), file, { caption: "file" });
+    await c.send(room(), "one");
+    await grant(s);
+    await s.silent(4_000);
+    await c.close();
+    const drafts = (await store.load()).drafts.map((d) => ({ ...d, status: "failed" as const, code: -1, name: "unsupported" }));
+    assert.ok(drafts.length === 2 && drafts.every((d) => d.waiting));
+    await store.apply({ conversations: [], lanes: [], drafts, dropped: [], gone: [], cut: [], messages: [], amendments: [] });
+
+    server.offset = file.length - 1;
+    const next = await fake.online([state()], { store }, { stream: 8n });
+    const [withFile] = await next.s.sends(1);
+    next.s.reply(withFile!, sent(1));
+    assert.deepEqual([withFile!.send!.media.length, textsOf(await next.s.sends(1))], [1, ["2 one"]]);
+  }),
+);

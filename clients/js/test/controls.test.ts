@@ -1,4 +1,4 @@
-// Permissions, silences, slow mode, mentions of everyone, and servers without these features.
+// Permissions, silences, slow mode, and mentions of everyone.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore } from "../src/index.js";
@@ -6,7 +6,6 @@ import { message, refuse, room, sent, state, textsOf, withFake } from "./fake.js
 import { eventually } from "./wait.js";
 
 const welcome = { features: ["cards", "controls"] };
-const card = { type: "shop.offer" };
 const ten = Array.from({ length: 10 }, (_, i) => String(i + 1));
 
 test(
@@ -71,32 +70,5 @@ test(
     await eventually(() => c.conversation(room())!.mentions, 2);
     s.say({ amendment: { conversation: state().conversation, seq: 3, version: 9, deleted: true } });
     await eventually(() => c.conversation(room())!.mentions, 1);
-  }),
-);
-
-test(
-  "a server without the features gets none of their requests",
-  withFake(async (fake) => {
-    const c = await fake.open();
-    await c.send(room(), "early", { card });
-    await c.send(room(), "plain");
-    const s = await fake.accept();
-    s.states = [state()];
-    s.welcome();
-    s.reply(await s.sendOf(), refuse(1005, { expected: 1 }));
-    const again = await s.sendOf();
-    assert.deepEqual(textsOf([again]), ["1 plain"]);
-    s.reply(again, sent(1));
-    await eventually(() => c.drafts(room()).map((d) => d.error?.code), ["unsupported"]);
-    const calls = [
-      () => c.send(room(), "late", { card }),
-      () => c.send(room(), "all", { mentionsEveryone: true }),
-      () => c.resend(c.drafts(room())[0]!),
-      () => c.edit(room(), 1, "plain", { card }),
-      () => c.control(room(), { frozen: true }),
-      () => c.silence(room(), "bob", undefined),
-    ];
-    for (const call of calls) await assert.rejects(call, { code: "unsupported" });
-    assert.ok(!s.seen.some((q) => q.send?.card || q.edit || q.control || q.silence));
   }),
 );

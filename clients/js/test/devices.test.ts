@@ -343,11 +343,10 @@ describe("devices", { concurrency: 4 }, () => {
     assert.deepEqual([ann.c.connection.cannotEncrypt, laptop.c.connection.cannotEncrypt], [undefined, true]);
   });
 
-  test("a server without device lists and notes is used as before", async () => {
+  test("encryption works if the server refuses device lists and notes", async () => {
     const [ann, bob] = [new Device(parley, "ann-old"), new Device(parley, "bob-old")];
     for (const d of [ann, bob]) {
-      d.outgoing = (q) =>
-        Object.assign(q, { getDeviceLists: undefined, setDeviceList: undefined, sendNote: undefined, withdrawDevice: undefined });
+      d.outgoing = (q) => Object.assign(q, { getDeviceLists: undefined, setDeviceList: undefined, sendNote: undefined });
     }
     await (await parley.online(bob.user)).close();
     await ann.online();

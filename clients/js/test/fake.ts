@@ -89,7 +89,10 @@ export class FakeConnection {
       if (r.id) this.reply(r, { done: {} });
     } else if (r.watch && this.auto.watch) this.reply(r, { presences: {} });
     else if (r.history?.limit === 1 && this.auto.previews) this.reply(r, { page: { conversation: r.history.conversation, from: 1, to: 0 } });
-    else if (r.profiles && this.auto.profiles) this.reply(r, { profiles: {} });
+    else if (r.readBatch?.reads.every((q) => q.history?.limit === 1) && this.auto.previews) {
+      const results = r.readBatch.reads.map((q) => ({ page: { conversation: q.history!.conversation, from: 1, to: 0 } }));
+      this.reply(r, { readResults: { results } });
+    } else if (r.profiles && this.auto.profiles) this.reply(r, { profiles: {} });
     else if (r.state && this.auto.state) this.reply(r, { error: { code: 2001, name: "not_member" } });
     else if (r.members && this.auto.members) this.reply(r, { error: { code: 2001, name: "not_member" } });
     else {

@@ -42,17 +42,14 @@ test("a timeline that skipped replies opens offline, and history still has them"
   await d.c.close();
 });
 
-for (const server of ["this", "an older"]) {
-  test(`with ${server} server, pages in both directions have each root once`, async () => {
-    const d = await agent();
-    if (server !== "this") d.outgoing = (q) => void (q.history && (q.history.timelineLimit = 0));
-    const timeline = await d.timeline(account.threads, { pageSize: 2, around: 400 });
-    while (timeline.state.hasOlder) await timeline.loadOlder();
-    while (timeline.state.hasNewer) await timeline.loadNewer();
-    assert.deepEqual(texts(timeline), incidents);
-    await d.c.close();
-  });
-}
+test("pages in both directions have each root once", async () => {
+  const d = await agent();
+  const timeline = await d.timeline(account.threads, { pageSize: 2, around: 400 });
+  while (timeline.state.hasOlder) await timeline.loadOlder();
+  while (timeline.state.hasNewer) await timeline.loadNewer();
+  assert.deepEqual(texts(timeline), incidents);
+  await d.c.close();
+});
 
 test("skipped replies appear when the user hides their root", async () => {
   const d = await agent();

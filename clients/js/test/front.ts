@@ -20,8 +20,8 @@ export class Front {
   intercept: Intercept = () => false;
   /** Returns Parley's path for one of this server, or undefined if the app serves it. */
   route = (path: string): string | undefined => path;
-  /** Hides `Upload-Offset`, which a server before 0.7 does not send. */
-  released = false;
+  /** Refuses HEAD and PATCH, as some proxies do. */
+  onlyPut = false;
   readonly requests: { method: string; path: string; size: number; offset: number }[] = [];
   port = 0;
 
@@ -60,11 +60,10 @@ export class Front {
     const { method = "", headers, url = "" } = q;
     this.requests.push({ method, path: url, size: Number(headers["content-length"] ?? 0), offset: Number(headers["upload-offset"] ?? 0) });
     if (this.intercept(q, r)) return;
-    if (this.released && (method === "HEAD" || method === "PATCH")) return void problem(r, 405);
+    if (this.onlyPut && (method === "HEAD" || method === "PATCH")) return void page(r, 405);
     const path = this.route(url);
     if (path === undefined) return void page(r);
     const passed = request({ host: "127.0.0.1", port, method, path, headers, agent: false }, (answer) => {
-      if (this.released) delete answer.headers["upload-offset"];
       answer.on("error", () => r.destroy()).pipe(r.writeHead(answer.statusCode!, answer.headers));
     });
     q.pipe(passed.on("error", () => r.headersSent || r.destroy()));

@@ -15,33 +15,6 @@ const features = ["cards", "pins", "polls", "threads"];
 const held = async (c: Client) => (await c.messages(id)).items.flatMap((m) => (m.type === "message" ? m.seq : []));
 
 test(
-  "an older server gets no pin, poll or thread",
-  withFake(async (fake) => {
-    const { c, s } = await fake.online([state()], {}, { features: ["cards"] });
-    s.say({ message: message(1) }, { message: message(2) });
-    await eventually(() => held(c), [1, 2]);
-    assert.deepEqual([c.supports("cards"), c.supports("threads")], [true, false]);
-    await c.markThreadRead(id, 1);
-    const calls = [
-      c.pinMessage(id, 1, true),
-      c.sendPoll(id, "?", ["a", "b"]),
-      c.vote(id, 1, [0]),
-      c.closePoll(id, 1),
-      c.voters(id, 1, 0),
-      c.send(id, "reply", { thread: 1 }),
-      c.sendFile(id, Uint8Array.of(1), { thread: 1 }),
-      c.followThread(id, 1, true),
-      c.threads(id),
-    ];
-    await Promise.all(calls.map((call) => assert.rejects(call, { code: "unsupported" })));
-    assert.deepEqual(c.drafts(id), []);
-    await c.send(id, "plain");
-    assert.deepEqual(textsOf(await s.sends(1)), ["1 plain"]);
-    assert.ok(!s.seen.some((q) => q.acknowledge?.marks.some((mark) => mark.read > 0)), "it would take a thread's mark for the watermark");
-  }),
-);
-
-test(
   "invalid polls, votes and replies are not queued",
   withFake(async (fake) => {
     const { c } = await fake.online([state()], {}, { features });

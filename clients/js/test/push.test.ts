@@ -141,15 +141,10 @@ test("the built helper throws the main entry point's error class", async () => {
 });
 
 test(
-  "an APNs topic goes with its own field for the address, and only to a server that knows topics",
+  "an APNs topic goes with its own field for the address",
   withFake(async (fake) => {
     const address = { provider: "apns", address: "ab12", topic: "com.example.seller" } as const;
-    const old = await fake.online();
-    await assert.rejects(old.c.push.set(address), code("unsupported"));
-    assert.ok(!old.s.seen.some((r) => r.setPush));
-    await old.c.close();
-
-    const { c, s } = await fake.online([], {}, { features: ["push_topics"] });
+    const { c, s } = await fake.online();
     const [sent] = await Promise.all([acceptAddress(s), c.push.set(address)]);
     assert.deepEqual([sent.address, sent.topicAddress, sent.topic], ["", "ab12", address.topic]);
     const [settings] = await Promise.all([c.push.settings(), answerSettings(s, { ...address, provider: wire.PUSH_PROVIDER_APNS })]);

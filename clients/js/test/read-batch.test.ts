@@ -9,7 +9,7 @@ test(
   "a chat on screen is read first, and what a batch leaves out is read again",
   withFake(async (fake) => {
     const states = Array.from({ length: 60 }, (_, i) => state({ n: i + 1, last: 1, ordinal: 1 }));
-    const { c, s } = await fake.online(states, {}, { features: ["batches"] });
+    const { c, s } = await fake.online(states);
     const page = { last: 1, from: 1, to: 1, items: [{ message: message(1) }] };
     const batch = (n: number) => until("a batch", () => s.seen.filter((q) => q.readBatch)[n]);
     const alone = (n: number) => until("a read", () => s.seen.find((q) => q.history && toHex(q.history.conversation) === room(n)));

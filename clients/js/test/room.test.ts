@@ -162,28 +162,10 @@ for (const [name, role, request, answer, want] of [
   });
 }
 
-test("an older server gets no request that it would misread", async (t) => {
-  const { c } = await frozen(t).fake.online([state()], {}, { features: ["controls"] });
-  const calls = [c.joinRoom("final"), c.ban(room(), "bob"), c.unban(room(), "bob"), c.control(room(), { public: false })];
-  await Promise.all(calls.map((call) => assert.rejects(call, { code: "unsupported" })));
-});
-
-test("public has a request of its own, so that an older gateway cannot drop it unnoticed", async (t) => {
-  const { c, s } = await frozen(t).fake.online([crowd(0)], {}, welcome);
-  const changing = c.control(room(), { public: false, slowMode: 3 });
-  for (const want of ["false undefined", "undefined 3"]) {
-    const r = await s.request();
-    assert.equal(`${r.control?.public} ${r.control?.slowMode}`, want);
-    s.reply(r, { done: {} });
-  }
-  await changing;
-});
-
 test("a read-only token reduces the permissions of stored conversations, until another replaces it", async (t) => {
   const { fake } = frozen(t);
   const { c, s } = await fake.online([crowd(0)], {}, { ...welcome, readOnly: true });
   assert.deepEqual([c.connection.readOnly, c.conversation(room())!.may], [true, ["read"]]);
-  await assert.rejects(c.control(room(), { maxLength: 0 }), { code: "unsupported" });
   s.cut();
   const again = await fake.accept();
   again.states = [crowd(0)];

@@ -187,10 +187,6 @@ test("many chats come newest first, and an eager search returns what is settled"
   };
   const eager = await pages(ann, "refund", { eager: true });
   assert.deepEqual([eager[0], eager.flat()], [["refund 11"], want]);
-
-  ann.outgoing = (q) => {
-    if (q.searchMessages) q.searchMessages.kinds = []; // as an older gateway does
-  };
   assert.deepEqual(await found(ann, "refund", { kinds: ["image"] }), []);
 });
 

@@ -189,21 +189,17 @@ for (const platform of ["web", "phone"] as const) {
 
     for (const status of [400, 408]) {
       test(`a server's time-out with ${status} is temporary, and is named`, async (t) => {
-        const ann = await alone(t, platform, false, (front) => void (front.released = true));
+        const ann = await alone(t, platform, false, (front) => void (front.onlyPut = true));
         ann.front.intercept = (q, r) => q.method === "PUT" && problem(r, status);
         await assert.rejects(ann.c.upload(ann.id, randomBytes(100)), { code: "network", message: "upload timed out" });
       });
     }
 
-    test("a released server gets the whole file, also if its first answer is lost", async (t) => {
-      const [ann, file] = [await alone(t, platform, false, (front) => void (front.released = true)), randomBytes(2e6)];
-      ann.front.intercept = first(
-        (method) => method === "PUT",
-        (q, r) => void (r.writeHead = () => (q.socket.destroy(), r)),
-      );
+    test("a proxy that passes only PUT gets the whole file", async (t) => {
+      const [ann, file] = [await alone(t, platform, false, (front) => void (front.onlyPut = true)), randomBytes(2e6)];
       await ann.c.sendFile(ann.id, file);
       await ann.arrives(file);
-      assert.deepEqual(ann.front.methods.slice(0, 4), ["HEAD", "PUT", "HEAD", "PUT"]);
+      assert.deepEqual(ann.front.methods.slice(0, 2), ["HEAD", "PUT"]);
     });
 
     const layouts: Record<string, Front["route"]> = {
@@ -251,6 +247,17 @@ describe("keys and released hosts", { concurrency: true }, () => {
     await ann.arrives(changed);
     // Under one key, the ciphertexts would differ as the plaintexts do.
     assert.ok(heads[0]!.subarray(0, 16).some((byte, i) => (byte ^ heads[1]![i]!) !== 3));
+  });
+
+  test("a host without resumable transfers repeats an upload whose answer is lost", async (t) => {
+    const [ann, file] = [await alone(t, "released phone"), randomBytes(2e6)];
+    ann.front.intercept = first(
+      (method) => method === "PUT",
+      (q, r) => void (r.writeHead = () => (q.socket.destroy(), r)),
+    );
+    await ann.c.sendFile(ann.id, file);
+    await ann.arrives(file);
+    assert.ok(ann.front.methods.filter((method) => method === "PUT").length > 1);
   });
 
   test("a host without resumable transfers sends the whole file, and is not deceived by a portal", async (t) => {

@@ -1,5 +1,5 @@
 // Times an upload of 100 MB on loopback with the built SDK: node test/upload.bench.mjs SERVER_BINARY...
-// The servers take turns. One before 0.7 gets a single PUT. "transfer" leaves out the SDK's hashing of the file.
+// The servers take turns. "transfer" leaves out the SDK's hashing of the file.
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";

@@ -158,7 +158,7 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
       core.put(v);
     }
   }
-  // The states of an older server or SDK lack the permissions for threads and polls, and the mentions in threads.
+  // The states in an older store lack the permissions for threads and polls, and the mentions in threads.
   const waiting = w.features.includes("waiting");
   if (waiting && !meta.waiting) meta.cursor = new Uint8Array();
   meta.waiting = waiting;
@@ -167,7 +167,7 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
     meta.readOnly = w.readOnly;
     for (const v of core.conversations.values()) core.put(v);
   }
-  // An older SDK or server has left conversations without their permissions: sync everything once.
+  // An older store has conversations without their permissions: sync everything once.
   if (w.features.includes("controls") && [...core.conversations.values()].some((v) => v.stated && !v.r.left && !v.r.may)) {
     meta.cursor = new Uint8Array();
   }

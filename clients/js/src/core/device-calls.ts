@@ -126,12 +126,12 @@ export function deviceCalls(core: Needs, asker: Asker) {
         });
       }
       await confirmMarks(force);
-      // A server of 0.2.0 has nothing to withdraw from.
+      // A server without attachments stores no backup, and one may refuse device lists.
       const tolerate = (e: ParleyError) =>
         force || e.code === "unsupported" || (e.code === "bad_request" && !e.reason) ? undefined : Promise.reject(e);
       try {
         if (core.o.encryption) await account("leave", "logout", force ? "force" : "").catch(tolerate);
-        await asker.ask({ withdrawDevice: {} }, true).catch(tolerate);
+        await asker.ask({ withdrawDevice: {} }, true).catch((e: unknown) => (force ? undefined : Promise.reject(e)));
       } catch (e) {
         await account("stay", "logout", "").catch(() => {});
         throw e;

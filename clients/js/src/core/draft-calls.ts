@@ -57,13 +57,8 @@ export function draftCalls(core: Core) {
       return new StoredCopies(core).read(id, attachmentKindOf(type) === "document" ? OPAQUE : type);
     },
 
-    /**
-     * `send` with a card, a thread or a mention of everyone.
-     * A leading tab with an older SDK fails at this name, and would drop them from `send`.
-     */
-    async sendExtended(...args: Parameters<typeof send>): Promise<Draft> {
-      return send(...args);
-    },
+    /** Tabs with the SDK of 0.7.0 call `send` by this name for a card, a thread or a mention of everyone. */
+    sendExtended: send,
 
     async resend(old: string, id: string): Promise<Draft> {
       const { files, outbox } = core;

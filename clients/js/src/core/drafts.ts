@@ -6,7 +6,6 @@ import type { DraftRecord, ExtrasRecord, FileRecord, MessageRecord } from "../st
 import { refusal } from "../views.js";
 import { utf8 } from "../wire/bytes.js";
 import type { Core } from "./core.js";
-import { unsupported } from "./features.js";
 import { encryptedRefusal } from "./gate.js";
 import type { Entry } from "./pending.js";
 
@@ -58,7 +57,7 @@ export class Drafts {
     }
     this.#insert(d);
     for (const file of r.files ?? []) delete file.inMemory; // that copy is gone, so its upload fails with no_media
-    if (r.waiting) Object.assign(r, { status: "queued", code: 0, name: "" }); // see storedDraft
+    if (r.waiting) Object.assign(r, { status: "queued", code: 0, name: "" }); // releases up to 0.7.0 stored it as failed
     return d;
   }
 
@@ -140,9 +139,6 @@ export class Drafts {
   }
 
   #fits(size: number, conversation: string, { card, ...extras }: ExtrasRecord): void {
-    const { features } = this.#core.meta;
-    const error = features && unsupported({ send: { card, mentionsEveryone: extras.mentionsEveryone, thread: extras.thread } }, features);
-    if (error) throw refusal(error);
     if (this.#core.gate.pins.has(conversation)) {
       if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
       if (pollOf(card)?.anonymous) throw new ParleyError("encrypted", "a poll in an encrypted conversation cannot be anonymous");

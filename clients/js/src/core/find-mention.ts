@@ -12,7 +12,7 @@ const scanMax = 5_000;
 
 /**
  * Finds the first unread mention. The server only suggests where to look: the device checks each message, after decrypting it.
- * It reads the unread messages in order if it is offline, if the server is older, or if no suggestion holds.
+ * It reads the unread messages in order if it is offline, or if no suggestion holds.
  */
 export async function findMention(core: Core, asker: Asker, id: string, q: MentionQuery): Promise<MentionResult> {
   const { state } = core.offline ? { state: undefined } : await asker.ask({ state: { conversation: fromHex(id) } }, true);

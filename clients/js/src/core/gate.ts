@@ -9,7 +9,6 @@ import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
-import { unsupported } from "./features.js";
 import type { Layer } from "./layer.js";
 import type { Answer, Session } from "./session.js";
 
@@ -168,8 +167,6 @@ export class Gate {
   /** Sends a request of the core. */
   ask(s: Session, q: Init<wire.Request>, answer: Answer): void {
     const core = this.#core;
-    const error = unsupported(q, s.welcome.features);
-    if (error) return queueMicrotask(() => answer(core.session === s ? { replyTo: 0, error } : undefined));
     const content = q.send ?? q.edit ?? q.react ?? q.annotate ?? q.upload ?? q.forwardFile ?? q.appendText ?? q.finishText;
     const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete ?? q.voters ?? q.thread ?? q.threads)?.conversation;
     const id = conversation ? toHex(conversation) : "";

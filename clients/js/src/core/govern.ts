@@ -53,13 +53,13 @@ export function governCalls(core: Needs, asker: Asker) {
       return made(await asker.ask({ create: { peer, metadata } }, true));
     },
 
-    /** The key makes a retry safe. A tab that runs an older SDK sends none. */
-    async createGroup(title: string, members: readonly string[], key?: string, metadata?: string, openHistory?: boolean): Promise<string> {
-      return made(await asker.ask({ create: { title, members, key, metadata, openHistory } }, !!key));
+    /** The key makes a retry safe. */
+    async createGroup(title: string, members: readonly string[], key: string, metadata?: string, openHistory?: boolean): Promise<string> {
+      return made(await asker.ask({ create: { title, members, key, metadata, openHistory } }, true));
     },
 
-    async createChannel(title: string, key?: string, metadata?: string): Promise<string> {
-      return made(await asker.ask({ create: { title, channel: true, key, metadata } }, !!key));
+    async createChannel(title: string, key: string, metadata?: string): Promise<string> {
+      return made(await asker.ask({ create: { title, channel: true, key, metadata } }, true));
     },
 
     async findConversation(externalId: string): Promise<string> {

@@ -124,7 +124,7 @@ export function historyCalls(core: Core, asker: Asker, lookup: Lookup) {
     },
 
     findMention: async (id: string, q: MentionQuery): Promise<MentionResult> => (await import("./find.js")).findMention(core, asker, id, q),
-    searchMembers: async (query: string): Promise<FoundMember[]> => (await import("./find.js")).searchMembers(core, asker, query),
+    searchMembers: async (query: string): Promise<FoundMember[]> => (await import("./find.js")).searchMembers(asker, query),
 
     previews(ids: readonly string[]): void {
       core.pulls.previews(ids);

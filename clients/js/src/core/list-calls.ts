@@ -45,8 +45,7 @@ export function listCalls(core: Needs, asker: Asker) {
     async badge(): Promise<Badge> {
       const m = await asker.ask({ badge: {} }, true);
       const { unread = 0, conversations = 0, mentions = 0, threads = 0, total = 0 } = m.badge ?? {};
-      // An older server sends no total.
-      return { unread, conversations, mentions, ...(threads && { threads }), total: core.meta.waiting ? total : unread + threads };
+      return { unread, conversations, mentions, ...(threads && { threads }), total };
     },
   };
 }

@@ -19,7 +19,7 @@ export function messageCalls(core: Needs, asker: Asker, lookup: Lookup) {
       await core.changes.submit({ conversation: id, seq, text, data: data && toHex(data) });
     },
 
-    /** `edit` that replaces the card. It has its own name for the same reason as `sendExtended`. */
+    /** `edit` that replaces the card. */
     async editWithCard(id: string, seq: number, text: string | undefined, data: Uint8Array | undefined, card: string): Promise<void> {
       await core.changes.submit({ conversation: id, seq, text, data: data && toHex(data), card });
     },

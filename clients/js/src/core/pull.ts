@@ -76,7 +76,7 @@ export class Puller {
     // The server batches pages into one WebSocket message, which on a slow link could take longer than two heartbeats.
     const most = s.o.watchdog.slow ? 1 : pullsMax;
     // A long queue is read in batches, each of which also costs only one write to the store and one render.
-    const long = most > 1 && s.pulling < most && this.#queue.length > pullsMax && !s.refusesBatches && s.welcome.features.includes("batches");
+    const long = most > 1 && s.pulling < most && this.#queue.length > pullsMax;
     const batch: Read[] = [];
     for (let n = this.#queue.length; n > 0 && s.pulling < (long ? batchMax : most) && s.open; n--) {
       const v = this.#queue.shift()!;

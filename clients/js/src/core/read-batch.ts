@@ -13,10 +13,7 @@ export type Read = readonly [id: string, request: Init<wire.Read>, answer: Answe
 export function readBatch(s: Session, encrypted: ReadonlySet<string>, reads: readonly Read[]): void {
   if (reads.length === 0) return;
   s.write({ readBatch: { reads: reads.map((read) => read[1]) } }, (reply) => {
-    if (reply?.error) {
-      if (isRetry(reply.error.code)) return reads.forEach((read) => read[2](reply)); // each one backs off
-      s.refusesBatches = true;
-    }
+    if (reply?.error && isRetry(reply.error.code)) return reads.forEach((read) => read[2](reply)); // each one backs off
     const results = reply?.readResults?.results ?? [];
     const answered = results.length || reads.length;
     reads.slice(0, answered).forEach(([id, request, answer], i) => {

@@ -33,7 +33,7 @@ export function replyCalls(core: Needs, asker: Asker) {
       const error = failureOf(d.r);
       if (!error) return d.r.seq;
       outbox.drafts.discard(draft);
-      if (["encrypted", "unsupported", "too_large", "rejected"].includes(error.code)) return 0;
+      if (["encrypted", "too_large", "rejected"].includes(error.code)) return 0;
       throw new ParleyError(error.code, error.message);
     },
 

@@ -1,16 +1,13 @@
-import { invalidResponse, ParleyError } from "../errors.js";
+import { invalidResponse } from "../errors.js";
 import type { FoundMember } from "../find-api.js";
 import { profileView } from "../views.js";
 import { toHex } from "../wire/bytes.js";
-import { onlineWait, type Asker } from "./ask.js";
-import type { Core } from "./core.js";
+import type { Asker } from "./ask.js";
 
 const foundMax = 50;
 
 /** Reads pages until it has searched all groups or found enough people. */
-export async function searchMembers(core: Pick<Core, "online">, asker: Asker, query: string): Promise<FoundMember[]> {
-  const { features } = (await core.online(onlineWait)).welcome;
-  if (!features.includes("batches")) throw new ParleyError("unsupported", "the server cannot search members; upgrade it");
+export async function searchMembers(asker: Asker, query: string): Promise<FoundMember[]> {
   const found = new Map<string, FoundMember>();
   let cursor: Uint8Array = new Uint8Array();
   do {

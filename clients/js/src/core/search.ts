@@ -23,9 +23,7 @@ const connectWait = 2_000;
 const probeMax = 50;
 
 /** A search, with the fields of `wire.SearchMessages`. */
-export interface Filter extends Omit<wire.SearchMessages, "conversation" | "cursor" | "kinds"> {
-  /** Absent if the calling tab runs an older SDK. */
-  readonly kinds?: number[];
+export interface Filter extends Omit<wire.SearchMessages, "conversation" | "cursor"> {
   readonly conversation: string;
 }
 
@@ -123,9 +121,8 @@ async function ask(
 ): Promise<(Omit<wire.SearchPage, "hits"> & { hits: SearchHit[] }) | undefined> {
   const { core } = host;
   if (!(await isOnline(core))) return undefined;
-  if ((!f.query || f.kinds?.length) && !core.meta.features?.includes("sorted_search")) return undefined;
   const reply = await host.ask({ searchMessages: { ...f, conversation: fromHex(f.conversation), cursor } }).catch((e: ParleyError) => {
-    if (!["network", "interrupted", "unsupported"].includes(e.code)) throw e;
+    if (!["network", "interrupted"].includes(e.code)) throw e;
   });
   const page = reply?.searchPage;
   return (

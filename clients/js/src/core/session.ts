@@ -64,7 +64,6 @@ export class Session {
   /** Drafts and searches, histories and states, acknowledgements on their way. */
   sends = 0;
   pulling = 0;
-  refusesBatches = false;
   acknowledging = 0;
   /** Pushes, counted as the server counts them. */
   pushes = 0;

@@ -287,8 +287,8 @@ export class Uploads {
   }
 }
 
-/** Returns a draft as the store keeps it. A waiting one looks failed to a tab with an older SDK, which would send it without a number. */
+/** Returns a draft as the store keeps it. */
 export function storedDraft(r: DraftRecord): DraftRecord {
   if (r.status === "sent") return { ...r, text: undefined, data: undefined, metadata: undefined, card: undefined, files: undefined };
-  return r.waiting ? { ...r, status: "failed", code: -1, name: "unsupported" } : { ...r };
+  return { ...r };
 }

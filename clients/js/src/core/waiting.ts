@@ -15,10 +15,6 @@ export class Waiting {
     this.#core = core;
   }
 
-  get #supported(): boolean {
-    return !!this.#core.meta.waiting;
-  }
-
   #blocks(user: string): boolean {
     this.#blocked ??= new Set([...this.#core.conversations.values()].filter((v) => v.r.blocked).map((v) => v.r.members[0]?.user));
     return user !== "" && this.#blocked.has(user);
@@ -28,22 +24,21 @@ export class Waiting {
   shareOf({ r }: Conv, m: MessageRecord, sign: number): { mentions: number; unreadBlocked: number } {
     const { inbox, meta } = this.#core;
     const { counts, own } = inbox.tallyOf(m, 0);
-    const blocked = this.#supported && this.#blocks(m.from);
+    const blocked = this.#blocks(m.from);
     const follower = r.kind === wire.CONVERSATION_CHANNEL && r.role === wire.ROLE_MEMBER;
     const mentioned = !follower && !own && !blocked && (m.mentionsEveryone || m.mentions?.includes(meta.user));
-    return { mentions: mentioned && (counts || !this.#supported) ? sign : 0, unreadBlocked: counts && blocked ? sign : 0 };
+    return { mentions: mentioned && counts ? sign : 0, unreadBlocked: counts && blocked ? sign : 0 };
   }
 
   /** Whether a reply makes all members of a group follow its thread. Only the server knows who has unfollowed it instead. */
   allFollow({ r }: Conv): boolean {
-    return this.#supported && r.kind === wire.CONVERSATION_GROUP && (r.size <= smallGroupMax || !!r.controls?.followThreads);
+    return r.kind === wire.CONVERSATION_GROUP && (r.size <= smallGroupMax || !!r.controls?.followThreads);
   }
 
   /** A block changes the counts of groups and the right to leave them, but not their versions, so the server pushes no state. */
   blocksChanged(): void {
     const { conversations, inbox, session } = this.#core;
     this.#blocked = undefined;
-    if (!this.#supported) return;
     for (const v of conversations.values()) {
       if (session?.seen?.has(v.r.id)) continue; // the running sync has brought its state
       const { kind, left, last, read, threaded, threads, controls } = v.r;

@@ -1,6 +1,5 @@
 // Replaces the account key when a device that it has signed is revoked.
 import { fromHex, toHex } from "../wire/bytes.js";
-import type * as wire from "../wire/schema.js";
 import { isOverQuota } from "./backup-files.js";
 import type { Context } from "./context.js";
 import { owe, URGENT } from "./progress.js";
@@ -16,9 +15,6 @@ const leftName = (key: string): string => LEFT + key;
 const listedKeys = ({ vault }: Context): string[] => (vault.mls.account()?.devices ?? []).map(toHex);
 
 export const otherKeys = (c: Context): string[] => listedKeys(c).filter((key) => key !== toHex(c.vault.key));
-
-/** Whether the server names each device's key. Version 0.3 does not. */
-export const reportsKeys = (devices: readonly wire.Device[]): boolean => devices.some((d) => d.key.length > 0);
 
 /** Sends a status note in every conversation. Contacts then fetch the user's list, and a stale group gets its commit. */
 export function announce(c: Context): void {
@@ -50,15 +46,14 @@ async function finishReplacing(c: Context): Promise<void> {
   await c.account.save();
 }
 
-/** Returns the listed keys that no signed-in device has, as far as that is known. */
+/** Returns the listed keys that no signed-in device has. */
 async function orphanedKeys(c: Context): Promise<string[]> {
   const listed = otherKeys(c); // first, or a device that is linked meanwhile would be among them
   if (listed.length === 0) return [];
   const { linked } = c.account.r;
   const { devices } = await c.server.ask({ devices: {} }, "devices");
   const held = new Set(devices.flatMap((d) => [toHex(d.key), linked[toHex(d.device)]]));
-  const allKnown = reportsKeys(devices) || devices.every((d) => d.current || linked[toHex(d.device)]);
-  return listed.filter((key) => !held.has(key) && (allKnown || Object.values(linked).includes(key)));
+  return listed.filter((key) => !held.has(key));
 }
 
 /** Returns those of the keys that are, or were, in a list of the current account key. */

@@ -50,7 +50,7 @@ export interface ShownCode extends ReadKeys {
 
 /** What is stored about the user's account, besides the module's keys and pins. */
 export interface AccountRecord {
-  /** Whether the server has notes and device lists; absent before the first sign-in. */
+  /** Whether the server allows notes and device lists, unlike for a read-only token; absent before the first sign-in. */
   supported?: boolean;
   /** The last account keys that were replaced, numbered from 1. */
   replacements: { readonly number: number; readonly hash: string; readonly at: number }[];

@@ -100,7 +100,7 @@ export class Devices {
     check();
   }
 
-  /** The core passes over the errors of a server that is too old to log out from. They must not hide a failed backup. */
+  /** The core passes over the errors of a server that stores no backups. They must not hide a failed backup. */
   async #leave(id: string, force: boolean): Promise<void> {
     try {
       await this.#call(id, (c, transfer) => leave(c, force, transfer));
@@ -167,7 +167,8 @@ export class Devices {
       try {
         const c = this.#attach(session);
         await c.identity.ready();
-        if (!c.account.r.supported) throw new ParleyError("unsupported", "the server has no device lists; upgrade it");
+        if (!c.account.r.supported)
+          throw new ParleyError("unsupported", "the server refuses device lists, as it does for a read-only token");
         return await task(c, call);
       } catch (e) {
         if (e instanceof MlsError && e.code === "trap") this.#account.vault.fail(e);

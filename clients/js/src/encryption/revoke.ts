@@ -2,7 +2,7 @@
 import { ParleyError } from "../errors.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
-import { announce, dropRevoked, otherKeys, replaceKey, reportsKeys, unlist, withdrawLogout } from "./account-key.js";
+import { announce, dropRevoked, otherKeys, replaceKey, unlist, withdrawLogout } from "./account-key.js";
 import { abandonNext, backupMissing, checkBackup, enableBackup, lacksHistory, reportStop, tryBackUp } from "./backup.js";
 import type { Context } from "./context.js";
 import { ignorePermanent } from "./server.js";
@@ -11,22 +11,11 @@ import { hasBackup } from "./user-files.js";
 
 const revokedMax = 256;
 
-/**
- * Returns the keys that may be a device's. The list has no device IDs, so with a server that does not report keys,
- * a listed one that was never seen may be that of any signed-in device.
- */
-async function keysOf(c: Context, device: string, devices: readonly wire.Device[]): Promise<string[]> {
+/** Returns a device's keys. The list has no device IDs, so they come from this device's links and from the server. */
+function keysOf(c: Context, device: string, devices: readonly wire.Device[]): string[] {
   const owners = new Map(Object.entries(c.account.r.linked).map(([id, key]) => [key, id]));
-  const unknown = () => otherKeys(c).filter((key) => !owners.has(key));
-  const found = () => [...owners.keys()].filter((key) => owners.get(key) === device && key !== toHex(c.vault.key));
   for (const d of devices) if (d.key.length > 0 && !owners.has(toHex(d.key))) owners.set(toHex(d.key), toHex(d.device));
-  if (reportsKeys(devices)) return found();
-  for (const room of c.rooms.all()) {
-    if (unknown().length === 0 || found().length > 0) break;
-    const leaves = await c.rooms.run(room, () => (room.r.joined ? c.vault.mls.leaves(room.id) : []));
-    for (const leaf of leaves) if (leaf.userHash === c.vault.hash(c.me)) owners.set(toHex(leaf.key), leaf.device);
-  }
-  return [...owners.values()].includes(device) || !devices.some((d) => toHex(d.device) === device) ? found() : unknown();
+  return [...owners.keys()].filter((key) => owners.get(key) === device && key !== toHex(c.vault.key));
 }
 
 export async function resetIdentity(c: Context): Promise<void> {
@@ -43,7 +32,7 @@ export async function revokeDevice(c: Context, device: string, transfer: Transfe
   if (device === c.core.meta.device) throw new ParleyError("bad_request", "a device cannot revoke itself; log out instead");
   await c.identity.refresh();
   const { devices } = await server.ask({ devices: {} }, "devices");
-  r.revoked = [...new Set([...(r.revoked ?? []), ...(await keysOf(c, device, devices))])].slice(-revokedMax);
+  r.revoked = [...new Set([...(r.revoked ?? []), ...keysOf(c, device, devices)])].slice(-revokedMax);
   await account.save();
   // The key is replaced first, because the revocation also ends this session if both devices use one token.
   // If that fails, the lost device must still lose its access.

@@ -184,7 +184,7 @@ export interface PushNotification {
   readonly mention: boolean;
   /** The root of the thread to open, if the message is only there. */
   readonly thread?: number;
-  /** This conversation's `totalUnread`, which includes thread replies. An older server does not send it. */
+  /** This conversation's `totalUnread`, which includes thread replies. */
   readonly total?: number;
   /**
    * Set if it is a call: for how long to ring.

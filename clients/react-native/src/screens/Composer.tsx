@@ -88,7 +88,7 @@ function Input({ conversation, pickFiles }: { conversation: Conversation } & Pic
   const { editing, replyTo } = composer;
   const withFiles = !editing && picked.files.length > 0;
   const label = thread ? t("Reply in thread") : t("Message");
-  const polls = offers("polls") && live.client.supports("polls") && may.poll(conversation) && !editing && !withFiles && !composer.text;
+  const polls = offers("polls") && may.poll(conversation) && !editing && !withFiles && !composer.text;
   const writingDirection = inputDirection(composer.text, () => mentionable(conversation, conversation.members, live));
   const error = composer.error || picked.error;
   const slowMode = isAdmin(conversation) ? 0 : conversation.controls?.slowMode;

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "react";
-import type { Client, ConversationId, Failure, Item, Kind, Message, SearchCursor, SearchSkipped } from "@parleychat/client";
+import type { Client, ConversationId, Item, Kind, Message, SearchCursor, SearchSkipped } from "@parleychat/client";
 import { amended } from "../base/amended.ts";
 import { followFound } from "../base/follow-found.ts";
 import { sentAt } from "../base/format.ts";
@@ -8,7 +8,6 @@ import { useLive } from "../state/live.ts";
 
 /** How many files the gallery adds at a time. */
 export const pageSize = 24;
-const readMax = 500; // the SDK's limit for one read
 
 /** Reads the next messages with attachments. */
 type Read = (signal: AbortSignal) => Promise<Found>;
@@ -23,27 +22,9 @@ const hasFiles = (i: Item): i is Message => i.type === "message" && !i.deleted &
 
 function fromSearch(client: Client, id: ConversationId, kinds: readonly Kind[], archive: boolean, cursor?: SearchCursor): Read {
   return async (signal) => {
-    if (!client.supports("sorted_search")) return fromHistory(client, id)(signal);
-    try {
-      const page = await client.search("", { conversation: id, kinds, archive, cursor, signal, limit: pageSize, eager: true });
-      const next = page.cursor && fromSearch(client, id, kinds, archive, page.cursor);
-      return { messages: page.hits.map((hit) => hit.message), next, skipped: page.skipped };
-    } catch (e) {
-      if ((e as Failure).code !== "bad_request") throw e;
-      return fromHistory(client, id)(signal); // an older gateway or tab has dropped the kinds
-    }
-  };
-}
-
-/** For a server that cannot search by kind. */
-function fromHistory(client: Client, id: ConversationId, before = (client.conversation(id)?.last ?? 0) + 1): Read {
-  return async () => {
-    const page = await client.history(id, { before, limit: readMax });
-    if (page.partial && page.from >= before) throw new Error("the device is offline, and holds no older messages");
-    return {
-      messages: page.items.filter(hasFiles),
-      next: page.before ? fromHistory(client, id, page.from) : undefined,
-    };
+    const page = await client.search("", { conversation: id, kinds, archive, cursor, signal, limit: pageSize, eager: true });
+    const next = page.cursor && fromSearch(client, id, kinds, archive, page.cursor);
+    return { messages: page.hits.map((hit) => hit.message), next, skipped: page.skipped };
   };
 }
 

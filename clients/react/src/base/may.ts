@@ -26,10 +26,10 @@ export function mayType(c: Conversation, user: string): boolean {
   return least !== "nobody" && rank[role] >= rank[least];
 }
 
-/** can reads the server's list of permissions. `otherwise` is the rule of a server that sends none. */
+/** can reads the server's list of permissions. `otherwise` is the rule for a conversation that an older SDK has stored without one. */
 const can = (c: Conversation, p: Permission, otherwise = false): boolean => !c.left && (c.may?.includes(p) ?? otherwise);
 
-/** Without an override, these come with `send`. An older server does not list them. */
+/** Without an override, these come with `send`. A state in an older store does not list them. */
 const canSend = (c: Conversation, p: "thread" | "poll"): boolean => may.write(c) && (!c.controls?.permissions[p] || can(c, p));
 
 const adminOr = (c: Conversation, policy: boolean): boolean => c.kind !== "direct" && (isAdmin(c) || (c.kind === "group" && policy));

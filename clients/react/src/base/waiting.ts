@@ -4,7 +4,7 @@ import { isRoom } from "@parleychat/client";
 import { mutedNow } from "./mute.ts";
 import { unreadIn } from "./thread.ts";
 
-/** Returns the number of unread messages and thread replies. A leading tab that runs an older SDK has no total. */
+/** Returns the number of unread messages and thread replies. */
 export const totalUnread = (c: Conversation): number => c.totalUnread ?? c.unread;
 
 /** Reports whether the list shows a conversation as unread. */

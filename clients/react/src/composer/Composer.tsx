@@ -71,7 +71,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, c
   const people = [...mentionable(c, peopleIn(c), live), ...(all ? [everyone] : [])];
   const attaches = offers("attachments") && !editing && may.attach(c);
   const records = offers("voiceMessages") && !editing && may.attach(c);
-  const polls = offers("polls") && !editing && live.client.supports("polls") && may.poll(c);
+  const polls = offers("polls") && !editing && may.poll(c);
   const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
 
   useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);

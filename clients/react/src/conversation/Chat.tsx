@@ -85,7 +85,7 @@ export function Chat({ id, back, details = false, setDetails, threads, panel, se
   usePrefetchDetails();
   usePanelFocus(pane, !!panel);
   const pins = usePins(offers("pins") && !panel && only !== "composer" && !!conversation.pinnedMessages?.length);
-  const newcomers = useNewcomers(!only && isRoom(conversation) && may.setSlowMode(conversation) && live.client.supports("room_limits"));
+  const newcomers = useNewcomers(!only && isRoom(conversation) && may.setSlowMode(conversation));
 
   const sidePane = details || !!threads?.current;
   // There is no pane while unmounting.

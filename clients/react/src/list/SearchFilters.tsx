@@ -1,7 +1,7 @@
 import type { ConversationId, Kind, SearchHit } from "@parleychat/client";
 import { language, t } from "../base/i18n.ts";
 import type { UseSearchOptions } from "../search/use-search.ts";
-import { useLive, type Person } from "../state/live.ts";
+import type { Person } from "../state/live.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { FilterChip } from "./FilterChip.tsx";
 import { FilterChoice } from "./FilterChoice.tsx";
@@ -67,7 +67,6 @@ interface Props {
 
 /** SearchFilters narrows a message search by sender, date and kind. */
 export function SearchFilters({ filters, set, conversation, hits, deviceOnly }: Props) {
-  const { client } = useLive();
   const { sender, kind, first = "", last = "" } = filters;
   const choice = (title: string, chosen: boolean, change: Filters, close: () => void) => (
     <FilterChoice
@@ -119,15 +118,11 @@ export function SearchFilters({ filters, set, conversation, hits, deviceOnly }: 
           </>
         )}
       </FilterChip>
-      {client.supports("sorted_search") && (
-        <FilterChip label={t("Kind")} value={kindTitles().find(([name]) => name === kind)?.[1]}>
-          {(close) =>
-            [[undefined, t("Any kind")] as const, ...kindTitles()].map(([name, title]) =>
-              choice(title, name === kind, { kind: name }, close),
-            )
-          }
-        </FilterChip>
-      )}
+      <FilterChip label={t("Kind")} value={kindTitles().find(([name]) => name === kind)?.[1]}>
+        {(close) =>
+          [[undefined, t("Any kind")] as const, ...kindTitles()].map(([name, title]) => choice(title, name === kind, { kind: name }, close))
+        }
+      </FilterChip>
       {(sender || kind || first || last) && (
         <button
           className="icon-button"

@@ -39,7 +39,7 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
   const [deviceOnly, setDeviceOnly] = useState(kept.get(deviceOnlyKey) === "1");
   const [archive, setArchive] = useState(false);
   const [filters, setFilters] = useState<Filters>({});
-  const narrowed = optionsOf(filters, !query.trim() && live.client.supports("sorted_search"));
+  const narrowed = optionsOf(filters, !query.trim());
   const filtered = Object.values(narrowed).some(Boolean);
   const { hits: all, skipped, loading: busy, error, loadMore: more } = useSearch(query, { ...narrowed, conversation, deviceOnly, archive });
   const hits = all.filter((hit) => {

@@ -25,9 +25,9 @@ interface Context {
 export function actionsOf(m: Message, context: Context): MessageActions {
   const { conversation: c, timeline, live, offers, act } = context;
   const action = (what: Action, allowed: boolean) => (allowed ? () => act(what, m) : undefined);
-  const pins = offers("pins") && live.client.supports("pins") && may.pin(c) && !m.deleted;
+  const pins = offers("pins") && may.pin(c) && !m.deleted;
   const pinned = !!c.pinnedMessages?.includes(m.seq);
-  const threaded = hasThread(m) || (live.client.supports("threads") && may.startThread(c, m));
+  const threaded = hasThread(m) || may.startThread(c, m);
   const stranger = isRoom(c) && !m.own && !m.notice && !!m.from;
   const outranked = stranger && (!m.fromStaff || c.role === "owner");
   return {

@@ -50,7 +50,7 @@ export function PolicyDialog({ conversation, close }: { conversation: Conversati
             </button>
           );
         })}
-      {live.client.supports("pins") && <PinSwitch conversation={c} />}
+      <PinSwitch conversation={c} />
     </Dialog>
   );
 }

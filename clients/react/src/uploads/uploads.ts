@@ -65,9 +65,8 @@ export class Uploads {
         if (error) await this.enterFailed(record, error);
         else await this.enter(conversation, files, caption, { ...extras, key: id }).catch((e: Failure) => this.enterFailed(record, e));
         await store.remove(id);
-      } catch (e) {
-        // The record stays for the next page. A leading tab of version 0.3.0 lacks `sendFiles`, and sends this queue itself, in order.
-        if ((e as Failure).code === "protocol") return;
+      } catch {
+        // The record stays for the next page.
       }
     }
   }

@@ -52,7 +52,7 @@ public struct PushNotification: Sendable, Hashable {
   public let mention: Bool
   /// The root of the thread to open, if the message is only there.
   public let thread: Int?
-  /// The unread messages and thread replies in this conversation. An older server does not send it.
+  /// The unread messages and thread replies in this conversation.
   public let total: Int?
 
   /// Reads a notification's `userInfo`, from APNs or FCM. Returns nil unless it is a valid notification of Parley.

@@ -944,8 +944,7 @@ extension ParleyClient {
     return try await engine.call("search", arguments, isolation: isolation, as: SearchResult.self)
   }
 
-  /// Finds up to 50 current members of the user's groups by name. It fails with `unsupported` on a server before
-  /// 0.6.
+  /// Finds up to 50 current members of the user's groups by name.
   public func searchMembers(
     _ query: String,
     isolation: isolated (any Actor)? = #isolation
@@ -977,7 +976,7 @@ extension ParleyClient {
   /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
-  /// - Parameter markdown: The text is Markdown. Older apps and servers treat it as ordinary text.
+  /// - Parameter markdown: The text is Markdown.
   /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
   /// `replyTo`. Channels have no threads.
   /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.
@@ -1027,7 +1026,7 @@ extension ParleyClient {
   /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
-  /// - Parameter markdown: The text is Markdown. Older apps and servers treat it as ordinary text.
+  /// - Parameter markdown: The text is Markdown.
   /// - Parameter thread: The sequence of the message in whose thread it replies. That is also the default of
   /// `replyTo`. Channels have no threads.
   /// - Parameter threadOnly: Shows it only in the thread. By default it is also in the timeline, and unread there.

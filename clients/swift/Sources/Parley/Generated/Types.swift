@@ -5,8 +5,8 @@ import Foundation
 
 /// This device's place in the user's account.
 public struct Account: Sendable, Hashable {
-  /// Whether the user's account key has signed this device. `none` before the first connection, and on a server of
-  /// 0.2.0.
+  /// Whether the user's account key has signed this device. `none` before the first connection, and with a
+  /// read-only token.
   public let state: AccountState
   /// Whether this device holds the account key, and so can link others.
   public let canLink: Bool
@@ -34,8 +34,8 @@ extension Account: WireReadable {
   }
 }
 
-/// Whether the user's account key has signed this device. `none` before the first connection, and on a server of
-/// 0.2.0.
+/// Whether the user's account key has signed this device. `none` before the first connection, and with a
+/// read-only token.
 public enum AccountState: String, Sendable {
   case linked
   case none
@@ -984,7 +984,7 @@ extension FailureReason: WireReadable, WireWritable {
   package var wire: Wire { .string(rawValue) }
 }
 
-/// Something that an older server lacks, or that its operator must turn on.
+/// Something that a server offers. Its operator must turn on `linkPreviews`, `ownerRooms` and `calls`.
 public enum Feature: String, Sendable {
   case calls
   case cards

@@ -1,1 +1,0 @@
-import"./index-B0ETOyyl.js";function e(e,t){let n=e.slice(0,8);return t.some(t=>t!==e&&t.startsWith(n))?e:n}export{e as t};
