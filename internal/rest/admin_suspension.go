@@ -31,22 +31,13 @@ func (a *API) registerSuspension() {
 	forOperators(a, toUser.delete(path, "reinstate-user", "Reinstate a suspended user"), auth.ScopeUsers, a.suspend(false))
 }
 
-// suspender is implemented by Sessions that can suspend a user; see leader.Router.
-type suspender interface {
-	Suspend(ctx context.Context, who parley.Identity, on bool) error
-}
-
 func (a *API) suspend(on bool) func(context.Context, parley.TenantID, *OfUser) (*nothing, error) {
 	return func(ctx context.Context, tenant parley.TenantID, in *OfUser) (*nothing, error) {
-		sessions, ok := a.sessions.(suspender)
-		if !ok {
-			return nil, fmt.Errorf("%w: this server cannot suspend users", parley.Unsupported)
-		}
 		who, err := a.userToSuspend(ctx, tenant, in.User, on)
 		if err != nil {
 			return nil, err
 		}
-		return done(sessions.Suspend(ctx, who, on))
+		return done(a.sessions.Suspend(ctx, who, on))
 	}
 }
 
@@ -102,12 +93,6 @@ type suspendWithInput struct {
 }
 
 func (a *API) suspendWith(ctx context.Context, tenant parley.TenantID, in *suspendWithInput) (*nothing, error) {
-	sessions, ok := a.sessions.(interface {
-		SuspendWith(ctx context.Context, who parley.Identity, terms chat.SuspensionTerms) error
-	})
-	if !ok {
-		return nil, fmt.Errorf("%w: this server cannot suspend users with an end or a reason", parley.Unsupported)
-	}
 	terms := chat.SuspensionTerms{Reason: in.Body.Reason}
 	if until := in.Body.Until; until != nil {
 		if !until.After(time.Now()) || until.UTC().Year() > 9999 {
@@ -119,7 +104,7 @@ func (a *API) suspendWith(ctx context.Context, tenant parley.TenantID, in *suspe
 	if err != nil {
 		return nil, err
 	}
-	return done(sessions.SuspendWith(ctx, who, terms))
+	return done(a.sessions.SuspendWith(ctx, who, terms))
 }
 
 func (a *API) userToSuspend(ctx context.Context, tenant parley.TenantID, subject string, create bool) (parley.Identity, error) {

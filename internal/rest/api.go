@@ -136,6 +136,14 @@ type Sessions interface {
 	Download(ctx context.Context, who parley.Identity, c parley.ConversationID, id parley.MediaID) (media.Ticket, error)
 	// Claim keeps the files that a message names. It comes before the message is sent.
 	Claim(ctx context.Context, who parley.Identity, d *parley.Draft) error
+
+	// leader.Router describes these.
+	ForwardFile(ctx context.Context, who parley.Identity, target, source parley.ConversationID, id parley.MediaID) (media.Ticket, error)
+	SameFile(a, b parley.MediaID) bool
+	EraseFiles(ctx context.Context, who parley.Identity, files ...parley.MediaID) error
+	ReplaceGroupPicture(ctx context.Context, who parley.Identity, c parley.ConversationID, reference string, change func() error) error
+	Suspend(ctx context.Context, who parley.Identity, on bool) error
+	SuspendWith(ctx context.Context, who parley.Identity, terms chat.SuspensionTerms) error
 }
 
 // API answers the requests below /v1. Close it before its service.

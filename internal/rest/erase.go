@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -33,11 +32,6 @@ type Erased struct {
 	Held    bool   `json:"held,omitempty" doc:"The user is locked out, and the server completes the erasure when none of their conversations is on hold."`
 }
 
-// fileEraser is implemented by Sessions that can delete a user's uploads; see leader.Router.
-type fileEraser interface {
-	EraseFiles(ctx context.Context, who parley.Identity, files ...parley.MediaID) error
-}
-
 func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseInput) (*content[Erased], error) {
 	who, err := chat.FindUser(a.service, tenant, in.User)
 	if err != nil {
@@ -58,16 +52,8 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 		return nil, err
 	}
 	e := chat.Eraser{Service: a.service, User: who, Messages: in.Messages, Conversation: at.conversation, Seq: at.seq, Search: search}
-	eraser, erasesFiles := a.sessions.(fileEraser)
-	e.Release = func(ctx context.Context, c parley.ConversationID, seq parley.Seq, files []parley.MediaID) error {
-		if erasesFiles {
-			return eraser.EraseFiles(ctx, who, files...)
-		}
-		err := a.sessions.DeleteAny(ctx, tenant, c, seq)
-		if errors.Is(err, parley.TooLate) || errors.Is(err, parley.Held) {
-			return nil // expiry deletes them, or the end of the hold
-		}
-		return err
+	e.Release = func(ctx context.Context, _ parley.ConversationID, _ parley.Seq, files []parley.MediaID) error {
+		return a.sessions.EraseFiles(ctx, who, files...)
 	}
 	err = e.Begin(ctx)
 	a.sessions.Dismiss(who.User) // the user may be locked out despite an error
@@ -96,13 +82,11 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 			return answer(Erased{Cursor: cursor, Deleted: e.Deleted, Kept: e.Kept}, nil)
 		}
 	}
-	if erasesFiles {
-		// Nobody can download what is left, and the sweep deletes it, so this must not hold up the erasure.
-		limited, cancel := context.WithTimeout(ctx, patience)
-		defer cancel()
-		if err := eraser.EraseFiles(limited, who); err != nil {
-			a.opts.Logger.Warn("cannot delete all unsent uploads of an erased user; the next sweep will", "err", err)
-		}
+	// Nobody can download what is left, and the sweep deletes it, so this must not hold up the erasure.
+	limited, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if err := a.sessions.EraseFiles(limited, who); err != nil {
+		a.opts.Logger.Warn("cannot delete all unsent uploads of an erased user; the next sweep will", "err", err)
 	}
 	if err := a.service.Erase(ctx, who, in.Messages); err != nil {
 		return nil, err

@@ -5,13 +5,7 @@ import (
 	"fmt"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/media"
 )
-
-// fileForwarder is implemented by Sessions that can forward files; see leader.Router.
-type fileForwarder interface {
-	ForwardFile(ctx context.Context, who parley.Identity, target, source parley.ConversationID, id parley.MediaID) (media.Ticket, error)
-}
 
 type forwardFileInput struct {
 	OfConversation
@@ -32,10 +26,6 @@ func (a *API) registerForwardFile() {
 }
 
 func (a *API) forwardFile(ctx context.Context, who parley.Identity, in *forwardFileInput) (*content[forwardedFile], error) {
-	files, ok := a.sessions.(fileForwarder)
-	if !ok {
-		return nil, fmt.Errorf("%w: this server cannot forward attachments", parley.Unsupported)
-	}
 	source, err := a.conversationAt(ctx, who, string(in.Body.Source))
 	if err != nil {
 		return nil, err
@@ -44,6 +34,6 @@ func (a *API) forwardFile(ctx context.Context, who parley.Identity, in *forwardF
 	if err != nil {
 		return nil, fmt.Errorf("%w: invalid attachment ID", parley.BadRequest)
 	}
-	t, err := files.ForwardFile(ctx, who, in.id(), source, id)
+	t, err := a.sessions.ForwardFile(ctx, who, in.id(), source, id)
 	return answer(forwardedFile{t.Media.String()}, err)
 }

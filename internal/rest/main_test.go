@@ -115,6 +115,22 @@ func (a alone) Claim(_ context.Context, _ parley.Identity, d *parley.Draft) erro
 	return nil
 }
 
+func (alone) SameFile(a, b parley.MediaID) bool { return a == b }
+
+func (alone) EraseFiles(context.Context, parley.Identity, ...parley.MediaID) error { return nil }
+
+func (alone) ReplaceGroupPicture(_ context.Context, _ parley.Identity, _ parley.ConversationID, _ string, change func() error) error {
+	return change()
+}
+
+func (a alone) Suspend(ctx context.Context, who parley.Identity, on bool) error {
+	return chat.Admin{Service: a.service, Tenant: who.Tenant}.Suspend(ctx, who.User, on)
+}
+
+func (a alone) SuspendWith(ctx context.Context, who parley.Identity, terms chat.SuspensionTerms) error {
+	return chat.Admin{Service: a.service, Tenant: who.Tenant}.SuspendWith(ctx, who.User, terms)
+}
+
 func (a alone) Dismiss(u parley.UserID) { a.dismissed = append(a.dismissed, u) }
 
 func start(t *testing.T, o Options) *server {

@@ -28,15 +28,9 @@ func (a *API) recognise(ctx context.Context, l *letter) {
 	}
 }
 
-// fileComparer is implemented by Sessions that know the content of files; see leader.Router.
-type fileComparer interface {
-	SameFile(a, b parley.MediaID) bool
-}
-
 // recogniseUploads is recognise for a repeat whose sender has uploaded the same files again, so that they have other IDs.
 func (a *API) recogniseUploads(ctx context.Context, l *letter) {
-	files, ok := a.sessions.(fileComparer)
-	if !ok || len(l.draft.Media) == 0 || !errors.Is(l.err, parley.NumberReused) {
+	if len(l.draft.Media) == 0 || !errors.Is(l.err, parley.NumberReused) {
 		return
 	}
 	one := []letter{*l}
@@ -50,7 +44,7 @@ func (a *API) recogniseUploads(ctx context.Context, l *letter) {
 		l.err = err
 		return
 	}
-	if slices.EqualFunc(d.Media, first.Media, files.SameFile) {
+	if slices.EqualFunc(d.Media, first.Media, a.sessions.SameFile) {
 		d.Media = first.Media
 	}
 	l.receipt, l.err = a.service.Repeated(ctx, l.from, d, true, first.Seq-1)
