@@ -1,3 +1,4 @@
+import { requireOptionalNativeModule } from "expo";
 import { Paths } from "expo-file-system";
 import { Platform } from "react-native";
 import { parentOf, pathOf } from "./paths.ts";
@@ -15,7 +16,8 @@ export function locations(): Locations {
   const cache = `${pathOf(Paths.cache.uri)}/parley`;
   // This is Context.getNoBackupFilesDir().
   if (Platform.OS === "android") return { cache, databases: `${parentOf(pathOf(Paths.document.uri))}/no_backup/parley` };
-  const storage = platformModule();
+  // An update over the air can run on the native code of 0.4.0, whose module has another name.
+  const storage = platformModule() ?? requireOptionalNativeModule<{ directory(): string }>("ParleyStorage");
   if (storage) return { cache, databases: storage.directory() };
   console.warn(
     "Parley's native module is missing, as in Expo Go. " +
