@@ -1,12 +1,14 @@
 package textfile
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"regexp"
 	"strings"
@@ -63,13 +65,14 @@ func ReadPEM(path string) (strict []byte, err error) {
 }
 
 // readUsable is ReadPEM, but after an error it returns the whole text if that has an intact certificate. A
-// bundle with one damaged entry must not keep a server from starting.
+// bundle with one damaged entry, or with a comment in another encoding, must not keep a server from starting.
 func readUsable(path string) ([]byte, error) {
 	text, err := ReadPEM(path)
 	if err == nil {
 		return text, nil
 	}
-	text, _ = Read(path) // err has the reason of a failure
+	raw, _ := ReadBytes(path) // err has the reason of a failure
+	text, _ = io.ReadAll(NewReader(bytes.NewReader(raw), nil))
 	if !x509.NewCertPool().AppendCertsFromPEM(text) {
 		return nil, err
 	}

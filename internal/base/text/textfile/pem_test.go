@@ -60,7 +60,7 @@ func TestBundleWithADamagedBlockLoads(t *testing.T) {
 	}
 	intact := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	damaged, path := strings.Replace(intact, "\nM", "\n…", 1), filepath.Join(t.TempDir(), "ca.pem")
-	for text, loads := range map[string]bool{damaged + intact: true, damaged: false} {
+	for text, loads := range map[string]bool{damaged + intact: true, damaged: false, "# Z\xfcrich\n" + intact + "\x00": true} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
