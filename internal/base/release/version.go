@@ -33,7 +33,9 @@ func of(info *debug.BuildInfo) string {
 		if commit := pseudoVersion.FindStringSubmatch(m.Version); commit != nil {
 			return "v" + Number + "+" + commit[1] + strings.Replace(commit[2], "+", ".", 1)
 		}
-		return m.Version
+		if Check("", m.Version) == nil { // an older number is a fork's own tag, for which other processes would refuse this one
+			return m.Version
+		}
 	}
 	return "v" + Number
 }

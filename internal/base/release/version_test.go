@@ -14,6 +14,7 @@ func TestEveryBuildHasANumber(t *testing.T) {
 		"v0.0.0-20261227115518-81bd375b003d": "v" + Number + "+81bd375b003d",
 		"v0.2.1-0.20261227115518-81bd375b003d+dirty": "v" + Number + "+81bd375b003d.dirty",
 		"v1.2.3": "v1.2.3",
+		"v0.1.0": "v" + Number,
 	} {
 		parley := debug.Module{Path: "github.com/parleychat/parley", Version: built}
 		embedding := &debug.BuildInfo{Main: debug.Module{Path: "example.com/app", Version: "v9.0.0"}, Deps: []*debug.Module{&parley}}
