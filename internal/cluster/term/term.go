@@ -133,10 +133,15 @@ const startAgainAfter = 50 * time.Millisecond
 
 // run returns when the term is over, or with an error that a retry cannot fix.
 func (t *Term) run(layers Start) error {
+	var logged parley.Code
 	for t.Context.Err() == nil {
 		began := time.Now()
 		s, err := t.start(layers)
 		if code, ok := errors.AsType[parley.Code](err); ok && code.Retry() {
+			if code != logged && t.Context.Err() == nil {
+				t.options.Logger.Warn("cannot serve as the leader yet; retrying", "term", t.Number, "err", err)
+				logged = code
+			}
 			select {
 			case <-time.After(startAgainAfter):
 			case <-t.Context.Done():
