@@ -139,8 +139,7 @@ func (d *Devices) HandleSetPush(ctx context.Context, j *work.Job) (*wire.ServerM
 	case device.IsZero():
 		return nil, fmt.Errorf("%w: a push address needs a device; connect with the device parameter", parley.BadRequest)
 	case isAPNs && q.Address+q.TopicAddress == "":
-		return nil, fmt.Errorf("%w: the APNs address is empty; if it has a topic, an older gateway has dropped both, so upgrade the gateways",
-			parley.BadRequest)
+		return nil, fmt.Errorf("%w: the APNs address is empty", parley.BadRequest)
 	}
 	var address parley.PushAddress
 	if q.Provider != 0 {

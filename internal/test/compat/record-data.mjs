@@ -265,7 +265,7 @@ async function changeKeys() {
 
 /** Stores events and audit records that are two hours old, and messages that expire in a minute or two. Returns their conversation. */
 async function writeBehind() {
-  await startSkewed("-2h", "6"); // a store records when it was upgraded to rules version 7
+  await startSkewed("-2h", "9"); // the oldest rules version that a server accepts
   expected.key = run(["key", "create", "fixture", "--scope", "tokens,users,conversations,messages,read,audit,holds", ...data]);
   await until("the API key", async () => (await request("", "GET /v1/admin/users")).status === 200);
   await signIn("ann", "bob");
