@@ -5,7 +5,7 @@ import type { Progress } from "../src/index.js";
 import { Files, link, restart, signIn } from "./accounts.js";
 import { Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
-import { eventually } from "./wait.js";
+import { eventually, readable } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -37,7 +37,7 @@ async function restored(user: string, code: string): Promise<Device> {
 async function restores(user: string, id: string, code: string, state = "linked"): Promise<void> {
   const d = await restored(user, code);
   assert.equal((await d.c.encryption.account()).state, state);
-  await eventually(() => shown(d.c, id), ["one"]);
+  await readable(() => shown(d.c, id), ["one"]);
   await d.c.close();
 }
 
@@ -85,12 +85,12 @@ describe("the last copy", { concurrency: 4 }, () => {
     const laptop = await restored(phone.user, code);
     await phone.c.encryption.backUp();
     await phone.c.close();
-    await eventually(() => shown(laptop.c, id), ["one", "<history>"]);
+    await readable(() => shown(laptop.c, id), ["one", "<history>"]);
 
     assert.ok(await laptop.c.encryption.revokeDevice(phone.c.device));
     await laptop.c.encryption.backUp(); // which would follow the deletion
     await laptop.c.encryption.restore(code);
-    await eventually(() => shown(laptop.c, id), ["one", "two"]);
+    await readable(() => shown(laptop.c, id), ["one", "two"]);
   });
 
   test("a lost device is revoked even if the account key cannot be replaced", async () => {

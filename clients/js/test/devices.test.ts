@@ -8,14 +8,14 @@ import type { Progress } from "../src/index.js";
 import { agree, Device, messages, shown } from "./encrypted.js";
 import { sleep } from "./fake.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
 after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
-const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
+const reads = (d: Device, id: string, want: string[]): Promise<void> => readable(() => shown(d.c, id), want);
 const stateOf = async (d: Device) => (await d.c.encryption.account()).state;
 const noticesOf = async (d: Device, id: string) => (await d.c.encryption.status(id)).notices.map((n) => `${n.kind} ${n.user}`);
 

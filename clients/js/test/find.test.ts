@@ -6,7 +6,7 @@ import { agree, Device } from "./encrypted.js";
 import { livedIn, type Account } from "./lived-in.mjs";
 import { MeteredDevice } from "./metered.js";
 import { Parley } from "./parley.js";
-import { eventually, until } from "./wait.js";
+import { eventually, readable, until } from "./wait.js";
 
 let parley: Parley;
 let account: Account;
@@ -56,7 +56,7 @@ test("skipped replies appear when the user hides their root", async () => {
   const timeline = await d.timeline(account.threads);
   const { seq } = timeline.state.rows.at(-2)!.message!;
   await d.c.deleteForMe(account.threads, [seq]);
-  await eventually(() => texts(timeline).filter((text) => text.startsWith("Update")).length, 40);
+  await readable(() => texts(timeline).filter((text) => text.startsWith("Update")).length, 40);
   await d.c.close();
 });
 
