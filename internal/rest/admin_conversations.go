@@ -87,7 +87,7 @@ type ConversationList struct {
 	Conversations []Inspected `json:"conversations"`
 	Cursor        string      `json:"cursor,omitempty" doc:"Cursor for the next page. Absent on the last page."`
 
-	RulesVersion uint32 `json:"rules_version,omitempty" doc:"The rules version of the shard that has answered. Absent before release 0.7.0."`
+	RulesVersion uint32 `json:"rules_version,omitempty" doc:"The rules version of the shard that has answered."`
 }
 
 func (a *API) rulesVersion() uint32 { return a.admin(0).RulesInForce() }

@@ -185,7 +185,7 @@ type Inspected struct {
 	BackendOwned bool      `json:"backend_owned,omitempty" doc:"The backend created the conversation for itself, and no member needs to own it."`
 	Controls     *Controls `json:"controls,omitempty"`
 
-	RulesVersion uint32 `json:"rules_version,omitempty" doc:"The rules version of the conversation's shard. Absent before release 0.7.0."`
+	RulesVersion uint32 `json:"rules_version,omitempty" doc:"The rules version of the conversation's shard."`
 }
 
 func (a *API) inspect(ctx context.Context, tenant parley.TenantID, in *OfConversation) (*content[Inspected], error) {

@@ -17,7 +17,7 @@ func (a *API) registerPersonalState() {
 	privacy := toUser.put("/admin/users/{user}/privacy", "set-privacy-as", "Change a user's privacy settings, and block or unblock others")
 	forOperators(a, privacy, auth.ScopeTokens, a.setPrivacyAs) // no other scope can lift a user's protection
 	hide := toConversation.put(conversation+"/members/{user}/hidden", "hide-as", "Delete messages only for a member")
-	hide.Description = "The member must have read them. This cannot be undone. From rules version 9, it also works for " +
+	hide.Description = "The member must have read them. This cannot be undone. It also works for " +
 		"a channel's follower, whose devices may keep the messages that they have already loaded."
 	asMember(a, hide, a.hideAs)
 	totals := toConversation.put(conversation+"/messages/{seq}/totals", "import-poll-totals", "Raise the totals of an open poll")

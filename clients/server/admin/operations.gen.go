@@ -202,8 +202,8 @@ func (c *Client) AdminRemoveMember(ctx context.Context, conversation string, use
 
 // HideAs calls PUT /v1/admin/conversations/{conversation}/members/{user}/hidden.
 // Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This
-// cannot be undone. From rules version 9, it also works for a channel's follower, whose devices may keep the messages that
-// they have already loaded.
+// cannot be undone. It also works for a channel's follower, whose devices may keep the messages that they have already
+// loaded.
 func (c *Client) HideAs(ctx context.Context, conversation string, user string, body HideAsRequest) error {
 	return c.do(ctx, call{method: "PUT", path: "/v1/admin/conversations/{conversation}/members/{user}/hidden", repeat: repeatSafe, segments: []any{conversation, user}, body: body}, nil)
 }

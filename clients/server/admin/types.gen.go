@@ -306,7 +306,7 @@ type Inspected struct {
 	Metadata Object  `json:"metadata,omitzero"`
 	Picture  string  `json:"picture,omitzero"`
 	Policy   *Policy `json:"policy,omitzero"`
-	// The rules version of the conversation's shard. Absent before release 0.7.0.
+	// The rules version of the conversation's shard.
 	RulesVersion int64 `json:"rules_version,omitzero"`
 	// Disappearing-message timer in seconds.
 	Timer   int64  `json:"timer,omitzero"`
@@ -319,7 +319,7 @@ type ConversationList struct {
 	Conversations []Inspected `json:"conversations"`
 	// Cursor for the next page. Absent on the last page.
 	Cursor string `json:"cursor,omitzero"`
-	// The rules version of the shard that has answered. Absent before release 0.7.0.
+	// The rules version of the shard that has answered.
 	RulesVersion int64 `json:"rules_version,omitzero"`
 }
 

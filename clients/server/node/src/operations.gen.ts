@@ -135,7 +135,7 @@ export class Operations extends Transport {
     return this.call({ id: "admin-remove-member", method: "DELETE", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}`, repeat: "safe" }, options);
   }
 
-  /** Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This cannot be undone. From rules version 9, it also works for a channel's follower, whose devices may keep the messages that they have already loaded. */
+  /** Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This cannot be undone. It also works for a channel's follower, whose devices may keep the messages that they have already loaded. */
   async hideAs(conversation: string, user: string, body: t.HideAsRequest = {}, options?: CallOptions): Promise<void> {
     return this.call({ id: "hide-as", method: "PUT", path: `/v1/admin/conversations/${segment(conversation, "conversation")}/members/${segment(user, "user")}/hidden`, repeat: "safe", body }, options);
   }

@@ -225,7 +225,7 @@ export interface Inspected {
   metadata?: Record<string, unknown>;
   picture?: string;
   policy?: Policy;
-  /** The rules version of the conversation's shard. Absent before release 0.7.0. */
+  /** The rules version of the conversation's shard. */
   rules_version?: number;
   /** Disappearing-message timer in seconds. */
   timer?: number;
@@ -237,7 +237,7 @@ export interface ConversationList {
   conversations: Array<Inspected>;
   /** Cursor for the next page. Absent on the last page. */
   cursor?: string;
-  /** The rules version of the shard that has answered. Absent before release 0.7.0. */
+  /** The rules version of the shard that has answered. */
   rules_version?: number;
 }
 

@@ -166,7 +166,7 @@ class Inspected(TypedDict):
     metadata: NotRequired[dict[str, Any]]
     picture: NotRequired[str]
     policy: NotRequired[Policy]
-    # The rules version of the conversation's shard. Absent before release 0.7.0.
+    # The rules version of the conversation's shard.
     rules_version: NotRequired[int]
     # Disappearing-message timer in seconds.
     timer: NotRequired[int]
@@ -178,7 +178,7 @@ class ConversationList(TypedDict):
     conversations: list[Inspected]
     # Cursor for the next page. Absent on the last page.
     cursor: NotRequired[str]
-    # The rules version of the shard that has answered. Absent before release 0.7.0.
+    # The rules version of the shard that has answered.
     rules_version: NotRequired[int]
 
 

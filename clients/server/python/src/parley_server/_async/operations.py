@@ -577,8 +577,8 @@ class AsyncOperations(AsyncTransport):
         self, conversation: str, user: str, *, conceal_read: bool | None = None, messages: list[t.SeqRange] | None = None
     ) -> None:
         """Delete messages only for a member. Requires an API key with the scope `messages`. The member must have read them. This
-        cannot be undone. From rules version 9, it also works for a channel's follower, whose devices may keep the messages that
-        they have already loaded.
+        cannot be undone. It also works for a channel's follower, whose devices may keep the messages that they have already
+        loaded.
 
         :param conceal_read: In a direct conversation, hide the member's read position from the peer until it rises.
         :param messages: Each range needs an end.
