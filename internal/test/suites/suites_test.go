@@ -32,14 +32,14 @@ func TestChangesSelectSuites(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ file, runs, skips string }{
-		{"wal/deleted.go", "wal race:wal engine node internal/test/crashtest web-test vet lint-go", "auth gateway web-check"},
+		{"wal/deleted.go", "wal race:wal engine node internal/test/crashtest web-test vet lint-go", "wire gateway web-check"},
 		{"wal/new_test.go", "wal race:wal vet lint-go", "engine node internal/test/compat internal/test/crashtest web-test"},
 		{"wal/testdata/golden", "wal", "gateway lint-go"},
 		{"client/e2ee/new_test.go", "client/e2ee", "client go-scenarios"},
 		{"internal/test/goactor/main.go", "go-scenarios internal/test/e2eetest", "js-test node"},
 		{"internal/mls/mls.wasm", "internal/mls client/e2ee kotlin-test js-test", "wal"},
-		{"docs/reference/protocol.md", ". wire site", "wal engine web-test lint-go react-test internal/test/compat"},
-		{"docs/reference/protocol-sync.md", "wire chat", "node"},
+		{"docs/reference/protocol.md", "internal/test/repository wire site", "wal engine web-test lint-go react-test internal/test/compat"},
+		{"docs/reference/protocol-sync.md", "wire internal/chat", "node"},
 		{"docs/start/quickstart.md", "cmd/parley js-test/quickstart", "wal kotlin-test js-test/outbox"},
 		{"docs/start/live-stream.md", "react-test/room", "react-test/design"},
 		{"docs/start/one-page.md", "server-sdks-test/one-page server-sdks-test/package-page site", "js-test node"},
@@ -54,7 +54,8 @@ func TestChangesSelectSuites(t *testing.T) {
 		{"clients/react-native/test/app.test.mjs", "react-native-test", "react-test kotlin-test"},
 		{"tools/go.mod", "internal/test/compat", "node"},
 		{"scripts/rest.sh", "rest-check", "wal node web-test js-test"},
-		{"scripts/released.sh", "lint-go lint-js internal/test/clustertest", "wal web-test"},
+		{"scripts/released.sh", "internal/test/clustertest", "wal web-test"},
+		{"scripts/unlinted.txt", "lint-go lint-js", "wal web-test"},
 		{"scripts/tools.sh", "wal web-test", ""},
 		{"go.mod", "wal web-test web-check", ""},
 	} {
