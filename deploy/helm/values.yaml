@@ -27,7 +27,7 @@ shardReplicas: null
 
 image:
   repository: ghcr.io/parleychat/parley
-  tag: "" # default: the chart's appVersion; 0.3.0 or later
+  tag: "" # default: the chart's appVersion; 0.7.0 or later
   digest: "" # sha256:...; pins the tag
   pullPolicy: IfNotPresent
   pullSecrets: [] # names of Secrets

@@ -39,18 +39,10 @@
   {{- fail (printf "persistence.existingClaim needs mode=standalone; a cluster adopts claims named data-%s-0 and so on" $name) }}
 {{- else if and ($v.convert).enabled (or (ne $v.mode "cluster") (gt (int $v.shards) 1) (include "parley.hasGateways" .)) }}
   {{- fail "convert.enabled needs mode=cluster with one shard and no gateways; split it and add gateways afterwards" }}
-{{- else if and $v.backup.keySecret (regexMatch "^v?0\\.[34]\\.[0-9]+" $v.image.tag) }}
-  {{- fail (printf "image.tag %s ignores backup.keySecret and would not encrypt; use 0.5.0 or later" $v.image.tag) }}
 {{- else if and (or $v.metrics.podMonitor $v.metrics.rules) (not $v.metrics.enabled) }}
   {{- fail "metrics.podMonitor and metrics.rules need metrics.enabled=true" }}
-{{- else if regexMatch "^v?0\\.[12]\\.[0-9]+" $v.image.tag }}
-  {{- fail (printf "image.tag is %s, but the chart needs 0.3.0 or later" $v.image.tag) }}
-{{- else if and (include "parley.oldImage" .) $v.restore.from }}
-  {{- fail (printf "image.tag %s ignores restore.from and would start empty; use 0.4.0 or later" $v.image.tag) }}
-{{- else if and (include "parley.oldImage" .) $v.backup.every }}
-  {{- fail (printf "image.tag %s ignores backup.every and would make no backups; use 0.4.0 or later" $v.image.tag) }}
-{{- else if and (include "parley.oldImage" .) $v.backup.location (eq $v.mode "standalone") }}
-  {{- fail (printf "image.tag %s does not start with backup.location as a standalone server; use 0.4.0 or later" $v.image.tag) }}
+{{- else if regexMatch "^v?0\\.[1-6]\\.[0-9]+" $v.image.tag }}
+  {{- fail (printf "image.tag is %s, but the chart needs 0.7.0 or later; see docs/operate/upgrading.md" $v.image.tag) }}
 {{- end }}
 {{- range $v.metrics.disabledAlerts }}
   {{- if not (contains (printf "alert: %s\n" .) ($.Files.Get "files/parley.rules.yml")) }}
@@ -185,10 +177,6 @@
 {{- $installed := include "parley.installedReplicas" . | int }}
 {{- $replicas := include "parley.replicas" . | int }}
 {{- $running := dig "spec" "replicas" 0 $set | int }}
-{{- $oldImage := include "parley.oldImage" . }}
-{{- range dig "spec" "template" "spec" "containers" list $set }}
-  {{- $oldImage = $oldImage | default (regexFind ":v?0\\.3\\.[0-9]+" .image | trimPrefix ":") }}
-{{- end }}
 {{- if and .Release.IsUpgrade (not $set) (ne $v.mode "gateways") }}
   {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
     {{- if and (dig "annotations" "parley/persistence" "" .metadata)
@@ -209,8 +197,6 @@
         $replicas $installed) }}
 {{- else if and (eq $v.mode "cluster") (not $installed) (gt $running $replicas) }}
   {{- fail (printf "the ConfigMap %s-size is missing, so no data would be moved; upgrade with replicas=%d first" $name $running) }}
-{{- else if and $oldImage $set $installed (ne $installed $replicas) }}
-  {{- fail (printf "image.tag %s cannot add or remove nodes by itself; change the image and replicas in separate upgrades" $oldImage) }}
 {{- else if and $set (include "parley.hasGateways" .) $v.gateways.serve
       (not (lookup "apps/v1" "Deployment" .Release.Namespace (print $name "-gateway"))) }}
   {{- fail "the Service would point at gateways that do not run yet; upgrade with gateways.serve=false first" }}

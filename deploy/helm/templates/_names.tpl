@@ -75,11 +75,6 @@ labels:
 {{- with .Values.image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
-{{/* Not empty for release 0.3, which cannot join, shrink, schedule backups or restore at its start. */}}
-{{- define "parley.oldImage" -}}
-{{ regexFind "^v?0\\.3\\.[0-9]+" .Values.image.tag }}
-{{- end }}
-
 {{/* The name of the Secret with the token keys; empty if only an identity provider's keys are used. */}}
 {{- define "parley.keysSecret" -}}
 {{- if eq .Values.mode "gateways" }}

@@ -10,7 +10,6 @@ metadata:
     helm.sh/resource-policy: keep
 data:
   PARLEY_CURRENT_SIZE: "{{ $replicas }}"
-{{- if not (include "parley.oldImage" .) }}
 {{- /*
 The Job retires the nodes that go, and takes back retired ones that stay. An upgrade skips it only if lookup shows the same size,
 and no Job that failed halfway. A rollback runs the hooks as they were rendered for its revision, so it always needs this one.
@@ -74,5 +73,4 @@ spec:
             optional: true
             defaultMode: 288 # 0440
             {{ include "parley.clusterItems" . }}
-{{- end }}
 {{- end }}

@@ -38,11 +38,9 @@ func shrinkTo(n string) string {
 
 func clusterLifecycle(t *testing.T, n namespace) {
 	const secrets, data = "secret/parley-keys secret/parley-cluster", "{.items[*].data}"
-	n.helm(install("mode=cluster,image.tag=0.3.0")...)
+	n.helm(install("mode=cluster")...)
 	n.awaitNames(nodePods, threePods)
 	generated := n.kubectl(strings.Fields("get --output=jsonpath=" + data + " " + secrets)...)
-	n.refuses("cannot add or remove nodes", upgrade("mode=cluster,image.tag=0.3.0,replicas=5")...)
-	n.refuses("in separate upgrades", upgrade("mode=cluster,replicas=5")...)
 	n.refuses("gateways.serve=false first", upgrade("mode=cluster,gateways.replicas=2")...)
 	n.refuses("installed in the other mode", upgrade("mode=standalone")...)
 	n.refuses("persistence cannot be changed", upgrade("mode=cluster,persistence.size=100Gi")...)

@@ -248,12 +248,12 @@ func checkAlerts(t *testing.T, groups []ruleGroup) {
 	}
 }
 
-// Release 0.3.0 has no command for the hook, and a volume of its Kubernetes manifest works only at the same path and address.
-func TestRelease030(t *testing.T) {
+// The volumes of every release work only at the same path and address.
+func TestDataPathAndAddressesStay(t *testing.T) {
 	t.Parallel()
-	objects := render(t, "parley", "--set=mode=cluster,image.tag=0.3.0,auth.existingSecret=keys,cluster.existingSecret=tls")
+	objects := render(t, "parley", "--set=mode=cluster,auth.existingSecret=keys,cluster.existingSecret=tls")
 	for id, o := range objects {
-		if o.Kind == "Job" || o.Kind == "Secret" {
+		if o.Kind == "Secret" {
 			t.Errorf("unexpected %s", id)
 		}
 	}
@@ -272,7 +272,6 @@ func TestBadValues(t *testing.T) {
 		{"parley", "replicaCount=3", "replicaCount"},
 		{"parley", "mode=cluster,media.store=/data/media", "media.store (/data/media) is a directory that the pods do not share"},
 		{"parley", "backup.location=/data/backup", "backup.location (/data/backup) is a directory"},
-		{"parley", "restore.from=s3://backup,image.tag=v0.3.0", "would start empty"},
 		{"parley", "settings.media-store=/tmp", "use the value media.store"},
 		{"parley", "settings.retension=30d", "settings.retension is not a setting"},
 		{"parley", "settings.dev=true", "anyone sign in"},
@@ -280,7 +279,6 @@ func TestBadValues(t *testing.T) {
 		{"parley", "settings.head-size=banana", "settings.head-size (banana) is not a valid size"},
 		{"parley", "restore.from=s3://b/p,restore.to=2026-13-45T18:00:00Z", "must be an RFC 3339 time"},
 		{"parley", "backup.location=s3://b,media.store=s3://b/m", "put none inside another"},
-		{"parley", "mode=cluster,image.tag=0.3.0,backup.location=s3://b/p,backup.every=1h", "would make no backups"},
 		// Only in the long form, because each case starts helm.
 		{"parley", "regions.label=region", "regions.label needs mode=cluster"},
 		{"parley", "mode=cluster,regions.label=region,settings.region=eu", "remove it or regions.label"},
@@ -297,7 +295,6 @@ func TestBadValues(t *testing.T) {
 		{"parley", "service.loadBalancerSourceRanges={10.0.0.0/8}", "need service.type LoadBalancer"},
 		{"parley", "httpRoute.enabled=true", "needs httpRoute.parentRefs"},
 		{"parley", "convert.enabled=true", "needs mode=cluster"},
-		{"parley", "backup.keySecret=key,image.tag=0.4.0", "would not encrypt"},
 		{"parley", "livekit.url=wss://livekit.example.com", "livekit.keySecret"},
 		{"parley", "replicas=three", "/replicas"},
 		{"parley", "mode=cluster,shardReplicas=5", "shardReplicas (5) must be at most replicas (3)"},
@@ -314,10 +311,9 @@ func TestBadValues(t *testing.T) {
 		{"parley", "backup.every=24h", "needs backup.location"},
 		{"parley", "backup.location=s3://backup,backup.keepLast=3", "need backup.every"},
 		{"parley", "restore.to=2026-12-24T18:00:00Z", "need restore.from"},
-		{"parley", "image.tag=0.3.0,backup.location=s3://b/p", "does not start with backup.location"},
 		{"parley", "backup.location=s3://b/m/b,media.store=s3://b/m", "put none inside another"},
 		{"parley", "settings.retention=30", "is not a valid duration"},
-		{"parley", "image.tag=0.2.0", "needs 0.3.0 or later"},
+		{"parley", "image.tag=0.6.0", "needs 0.7.0 or later"},
 		{"parley", "extraEnv[0].name=PARLEY_PEERS", "extraEnv must not set PARLEY_PEERS"},
 		{"parley", "kafka.passwordSecret=kafka", "need kafka.brokers"},
 		{"parley", "ingress.enabled=true", "needs ingress.host"},
