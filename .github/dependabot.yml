@@ -13,7 +13,7 @@ updates:
     groups:
       npm: {update-types: [minor, patch]}
   - package-ecosystem: cargo
-    directories: [/mls]
+    directories: [/clients/mls/crate]
     schedule: {interval: monthly}
     groups:
       cargo: {update-types: [minor, patch]}
