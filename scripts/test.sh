@@ -12,7 +12,7 @@ packages=(./wal ./engine ./logs ./tiering/... ./internal/chat/rules ./internal/c
 flags=(-short -vet=off -timeout 30m) # make test-all runs vet
 
 if [ "${1-}" = --packages ]; then
-	echo "${packages[@]}" ./internal/test/crashtest
+	echo "${packages[@]}" ./internal/test/crashtest ./internal/test/suites
 	exit
 fi
 

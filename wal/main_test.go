@@ -25,7 +25,7 @@ import (
 // TestMain fails when a test has left a goroutine of a log behind.
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if n := loopsRunning(); n > 0 && code == 0 {
+	if n := loopsRunning(); n > 0 {
 		fmt.Fprintf(os.Stderr, "%d goroutines of logs left behind\n", n)
 		code = 1
 	}

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { strictly } from "../../web/test/strict.mjs";
 import { patience } from "../js/scenario/wait.mjs";
 import { mockFcm } from "./fcm.mjs";
 import { direct, eventually, group, holds, knows, long, randomPhoto, reaches, rejects, textOf, written } from "./lab.mjs";
@@ -199,11 +200,13 @@ async function linkAndBackup(lab, ann, bob) {
   await holds(bob, id, ["before", "<image>"]);
   const assertHistory = async (client, ...later) => {
     let messages;
-    await eventually("the history is readable", async () => (messages = written((await client.history(id)).items)).map(textOf), [
-      "before",
-      "<image>",
-      ...later,
-    ]);
+    await strictly(() =>
+      eventually("the history is readable", async () => (messages = written((await client.history(id)).items)).map(textOf), [
+        "before",
+        "<image>",
+        ...later,
+      ]),
+    );
     await assertPhoto(client, messages[1], photo);
     assert.equal((await client.encryption.account()).state, "linked");
   };

@@ -82,16 +82,16 @@ export class Lab {
     return client;
   }
 
-  /** Describes what the test's actors did last. */
-  explain() {
+  /** Describes what the test's actors did last, and adds the server's log, in which the gate looks for a panic. */
+  async explain() {
     const actors = new Set([...this.#actors, ...this.#clients.map((c) => c.actor)]);
     if (actors.size === 0) actors.add(this.actor);
-    return [...actors]
-      .map((actor) => {
-        const names = this.#clients.filter((c) => c.actor === actor).map((c) => c.name);
-        return actor.explain(names.length > 0 && !this.#actors.includes(actor) ? names : undefined);
-      })
-      .join("\n");
+    const lastActions = [...actors].map((actor) => {
+      const names = this.#clients.filter((c) => c.actor === actor).map((c) => c.name);
+      return actor.explain(names.length > 0 && !this.#actors.includes(actor) ? names : undefined);
+    });
+    const serverLog = await this.#stage?.then((stage) => stage.log()).catch(String);
+    return [...lastActions, serverLog ?? ""].join("\n");
   }
 
   async end() {

@@ -64,7 +64,7 @@ async function work() {
     } catch (error) {
       failed.push(next.name);
       report("FAIL");
-      console.log(`${error.stack.includes(error.message) ? error.stack : error.message}\n${lab.explain()}\n`);
+      console.log(`${error.stack.includes(error.message) ? error.stack : error.message}\n${await lab.explain()}\n`);
     }
     await lab.end();
   }

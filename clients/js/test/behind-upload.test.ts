@@ -1,6 +1,7 @@
 // Drafts behind an upload, and the outbox's count of failures, in simulated time.
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { strictTest } from "../../../web/test/strict.mjs";
 import { MemoryStore, type Client } from "../src/index.js";
 import { room, sent, sleep, state, textsOf, withFake, type FakeConnection } from "./fake.js";
 import { until } from "./wait.js";
@@ -32,6 +33,7 @@ const file = new Uint8Array(1_000_001);
 test(
   "a text says after 5 seconds why it waits, and sendFirst moves it and earlier texts, also for the next start",
   withFake(async (fake, t) => {
+    strictTest();
     const [server, store] = [slowServer(t), new MemoryStore()];
     const { c, s } = await fake.online([state()], { store });
     const events: string[] = [];
@@ -63,6 +65,7 @@ test(
 test(
   "a text goes first by itself after 5 minutes with a connection",
   withFake(async (fake, t) => {
+    strictTest();
     slowServer(t);
     const { c, s } = await fake.online([state()], {}, quiet);
     await c.sendFile(room(), file, { caption: "file" });

@@ -55,9 +55,8 @@ var clusterRows = []row{
 }
 
 var (
-	swift      = []string{"clients/swift", "clients/mls"}
-	phoneTests = slices.Concat(scenarioInputs, []string{"clients/mls/crate"})
-	reactApps  = []string{"clients/react/dist", "clients/js/dist", "examples"}
+	swift     = []string{"clients/swift", "clients/mls"}
+	reactApps = []string{"clients/react/dist", "clients/js/dist", "examples"}
 )
 
 var laterRows = []row{
@@ -93,19 +92,19 @@ var laterRows = []row{
 	{name: "long/react-test", command: makeTarget + "react-test LONG=1", rebuilds: true,
 		paths: slices.Concat(reactApps, []string{"clients/react/test/*.test.mjs"})},
 	{name: "long/react-native-test", command: makeTarget + "react-native-test LONG=1",
-		paths: slices.Concat(phoneTests, builds["react-native-actor"].inputs, reactApps, []string{"scripts/npm-pack.sh"}), rebuilds: true},
+		paths: slices.Concat(scenarioInputs, builds["react-native-actor"].inputs, reactApps, []string{"scripts/npm-pack.sh"}), rebuilds: true},
 	{name: "long/kotlin-test", command: makeTarget + "kotlin-test LONG=1",
-		paths: slices.Concat(phoneTests, builds["kotlin-actor"].inputs), rebuilds: true},
+		paths: slices.Concat(scenarioInputs, builds["kotlin-actor"].inputs), rebuilds: true},
 	{name: "long/swift-test", command: makeTarget + "swift-test LONG=1",
-		paths: slices.Concat(phoneTests, swift, []string{"scripts/swift.sh", "clients/swift/resources.sh"}), rebuilds: true},
-	{name: "phones-together", paths: slices.Concat(phoneTests, swift), command: makeTarget + "kotlin-actor swift-actor && " +
+		paths: slices.Concat(scenarioInputs, swift, []string{"scripts/swift.sh", "clients/swift/resources.sh"}), rebuilds: true},
+	{name: "phones-together", paths: slices.Concat(scenarioInputs, swift), command: makeTarget + "kotlin-actor swift-actor && " +
 		"LONG=1 node clients/conformance/run.mjs together --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh"},
 	{name: "react-apps", command: "scripts/npm-pack.sh && node clients/react/test/new-apps.mjs", paths: reactApps, rebuilds: true},
 
 	// Builds and release files.
 	{name: "dist-check", dir: "internal/test/deploytest", rebuilds: true, usesHEAD: true,
 		command: "export PLATFORMS=${PLATFORMS:-linux/$(go env GOARCH)}; scripts/dist.sh && scripts/dist-check.sh",
-		paths:   []string{"clients", "deploy", "clients/mls/crate", "tools", "web", "README.md", "LICENSE", "Dockerfile"}},
+		paths:   []string{"clients", "deploy", "tools", "web", "README.md", "LICENSE", "Dockerfile"}},
 	{name: "macos-build", command: "GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/parley"},
 	{name: "macos-vet", command: "GOOS=darwin GOARCH=arm64 go vet $(scripts/test.sh --packages)", paths: []string{"*.go"}},
 	{name: "mls-check", command: "scripts/mls.sh --check", paths: []string{"clients/mls/crate", "internal/mls"}, noServer: true},

@@ -34,7 +34,7 @@ func runShort(names []string) error {
 		return err
 	}
 	defer func() { _ = lock.Close() }()
-	g := &gate{memory: memory, out: os.Stdout, prepare: prepare, execute: execute}
+	g := &gate{memory: memory, out: os.Stdout, prepare: prepare, execute: executeShort}
 	g.environment, g.server = describeGo(), serverBuildID()
 	due := namesOf(g.due(suites))
 	for _, s := range suites {
@@ -43,6 +43,16 @@ func runShort(names []string) error {
 		}
 	}
 	return g.run(suites, start)
+}
+
+// executeShort is execute, but fails if a test that was asked for by name has not run. Go accepts a name that no test has.
+func executeShort(s suite, background bool) result {
+	r := execute(s, background)
+	log, _ := os.ReadFile(r.logFile()) // the result has the cause if the file could not be written
+	if missing := s.listing.notPassed(s.tests, string(log)); r.err == nil && len(missing) > 0 {
+		r.err = fmt.Errorf("%s did not run", strings.Join(missing, ", "))
+	}
+	return r
 }
 
 // chooseShort takes packages such as "./wal" and "./tiering/...". A single test, as in "./wal:TestPowerCut", is never skipped.
