@@ -47,6 +47,10 @@ func RequireRules(e *Engine, version uint32) error {
 	return errors.Join(err, b.Close())
 }
 
+// Admits returns the error with which Append would refuse the commands now, or nil. Call it before RequireRules,
+// which cannot be undone.
+func (e *Engine) Admits(commands ...Command) error { return e.refuse(&Batch{Commands: commands}) }
+
 // rules returns the version recorded by RequireRules.
 func (c *catalogue) rules() (uint32, error) {
 	v, err := c.get([]byte{keyRules})

@@ -65,14 +65,6 @@ func RaiseRules(ctx context.Context, s *Service, version int) error {
 	}
 	versions := s.readRules()
 	want := max(uint32(version), slices.Max(versions))
-	if err := engine.RequireRules(s.engine, want); err != nil {
-		return fmt.Errorf("chat: enable rules version %d: %w", want, err)
-	}
-	if want >= rules.Version2 && slices.Min(versions) < want {
-		if err := s.closeErased(ctx); err != nil {
-			return fmt.Errorf("chat: enable rules version %d: close the conversations of erased users: %w", want, err)
-		}
-	}
 	var cmds []engine.Command
 	for i, version := range versions {
 		if version < want {
@@ -82,6 +74,19 @@ func RaiseRules(ctx context.Context, s *Service, version int) error {
 				Version:   rules.CommandVersion,
 				Body:      rules.AppendU32(nil, want),
 			})
+		}
+	}
+	if len(cmds) > 0 { // after a refusal, the previous release must still open the store
+		if err := s.engine.Admits(cmds...); err != nil {
+			return fmt.Errorf("chat: enable rules version %d: %w", want, err)
+		}
+	}
+	if err := engine.RequireRules(s.engine, want); err != nil {
+		return fmt.Errorf("chat: enable rules version %d: %w", want, err)
+	}
+	if want >= rules.Version2 && slices.Min(versions) < want {
+		if err := s.closeErased(ctx); err != nil {
+			return fmt.Errorf("chat: enable rules version %d: close the conversations of erased users: %w", want, err)
 		}
 	}
 	if len(cmds) > 0 {

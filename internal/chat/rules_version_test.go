@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/chat/rules"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // The same command is decided differently before and after the upgrade, and a replay of
@@ -152,6 +153,28 @@ func TestOldStoreOnAFullDisk(t *testing.T) {
 	if last := w.state(u[1], c).Last; !w.has(OldestRules) || last != sent.Seq {
 		t.Errorf("within the reserve: rules version %d, and last message %d of %d", w.rules.Load(), last, sent.Seq)
 	}
+}
+
+// olderMachine is the machine of the release before OldestRules.
+type olderMachine struct{ *Machine }
+
+func (olderMachine) NewestRules() uint32 { return OldestRules - 1 }
+
+func TestRefusedRulesLeaveTheStoreToTheOlderRelease(t *testing.T) {
+	const reserve = 1 << 30
+	w := open(t, Options{Rules: OldestRules - 1, Engine: engine.Options{ReserveBytes: reserve}})
+	setFree := func(bytes uint64) {
+		w.fs.(*vfs.MemFS).TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: bytes, TotalBytes: 1 << 40})
+	}
+	setFree(reserve / 4) // enough for the catalogue, but not for a command
+	testenv.Eventually(t, "the engine to notice the full disk", func() bool { return w.engine.Health().ReadOnly })
+	if err := RaiseRules(t.Context(), w.Service, OldestRules); !errors.Is(err, parley.DiskFull) {
+		t.Fatalf("got %v, want %v", err, parley.DiskFull)
+	}
+	w.check(w.Close())
+	e, err := engine.Open(w.fs, "data", olderMachine{new(Machine)}, w.opts.Engine)
+	w.check(err)
+	w.check(e.Close())
 }
 
 // Under version 6, any admin could forbid leaving. Such a rule binds after the upgrade until a member blocks its
