@@ -144,6 +144,9 @@ func (n *Node) open() error {
 	if n.sampler != nil {
 		options.Engine.SampleEvery, options.Engine.Sampled = n.sampler.every, n.sampler.sampled
 	}
+	if err := c.checkPush(); err != nil { // before the store moves to new rules, after which the previous release cannot start
+		return fmt.Errorf("node: %w", err)
+	}
 	err := unattended.RequireShipped(c.Data)
 	if err == nil {
 		n.service, err = chat.Open(vfs.Default, c.Data, options)

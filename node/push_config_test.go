@@ -44,3 +44,15 @@ func TestOpenDispatcherKeepsItsVAPIDKey(t *testing.T) {
 		t.Errorf("a damaged key must be reported, not replaced: %v", err)
 	}
 }
+
+// Opening the store can enable new rules, after which the previous release cannot start either.
+func TestUnusablePushKeyIsFoundBeforeTheStoreOpens(t *testing.T) {
+	c := Config{Data: t.TempDir(), Listen: "127.0.0.1:0", Dev: true, Logger: quiet()}
+	c.Push.VAPIDKeyFile = filepath.Join(t.TempDir(), "missing.pem")
+	if _, err := Open(c); err == nil || !strings.Contains(err.Error(), "missing.pem") {
+		t.Fatalf("got %v, want an error that names the file", err)
+	}
+	if logs, _ := filepath.Glob(filepath.Join(c.Data, "wal*")); len(logs) > 0 {
+		t.Errorf("the store was opened: %v", logs)
+	}
+}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/parleychat/parley/internal/base/config"
+	"github.com/parleychat/parley/internal/base/text/textfile"
 	"github.com/parleychat/parley/node"
 )
 
@@ -53,6 +54,11 @@ func supervise(cmd *cobra.Command, gateways int, c *node.GatewayConfig, ready fu
 	data := cmd.Flags().Lookup("data").Value.String()
 	if err := node.CheckFolder(data); err != nil {
 		return err
+	}
+	if f := &c.Front; f.CertFile != "" { // the gateways start after the store has moved to new rules
+		if _, err := textfile.KeyPair(f.CertFile, f.KeyFile); err != nil {
+			return fmt.Errorf("--tls-cert %s with --tls-key %s: %w", f.CertFile, f.KeyFile, err)
+		}
 	}
 	sockets, err := openSockets(c.Listen, gateways)
 	if err != nil {
