@@ -69,14 +69,8 @@ func Open(o Options) (*Bus, error) {
 			o.Logger.Warn("NATS reported an error", "err", err)
 		}),
 	}
-	if _, variable := textfile.Variable(o.Credentials); variable {
-		text, err := textfile.Read(o.Credentials)
-		if err != nil {
-			return nil, fmt.Errorf("NATS: %w", err)
-		}
-		options = append(options, nats.UserCredentialBytes(text))
-	} else if o.Credentials != "" {
-		options = append(options, nats.UserCredentials(o.Credentials))
+	if o.Credentials != "" {
+		options = append(options, credentials(o.Credentials))
 	}
 	if o.CA != "" {
 		options = append(options, nats.ClientTLSConfig(nil, func() (*x509.CertPool, error) { return textfile.CertPool(o.CA) }))
