@@ -172,7 +172,7 @@ func TestRefusedRulesLeaveTheStoreToTheOlderRelease(t *testing.T) {
 		t.Fatalf("got %v, want %v", err, parley.DiskFull)
 	}
 	w.check(w.Close())
-	e, err := engine.Open(w.fs, "data", olderMachine{new(Machine)}, w.opts.Engine)
+	e, err := engine.Open(w.fs, "data", olderMachine{rules.NewMachine(0)}, w.opts.Engine)
 	w.check(err)
 	w.check(e.Close())
 }
