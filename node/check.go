@@ -95,10 +95,7 @@ func (c *Config) checkFiles() error {
 }
 
 func (c Config) checkPush() error {
-	if c.Push.VAPIDKeyFile == "" && (c.Dev || c.Push.Contact != "") {
-		c.Push.VAPIDKeyFile = c.generatedKey(push.VAPIDKeyFile)
-	}
-	if c.Push.VAPIDKeyFile == "" { // the start would create the key
+	if c.Push.VAPIDKeyFile == "" && c.generatedKey(push.VAPIDKeyFile) == "" { // the start would create the key
 		if c.Push.Contact != "" {
 			if err := push.CheckContact(c.Push.Contact); err != nil {
 				return fmt.Errorf("push: %w", err)
