@@ -28,6 +28,7 @@ type use struct {
 
 // uses are of all methods but Close.
 var uses = []use{
+	{"Admits", nil, func(_ context.Context, e *Engine) error { return e.Admits(PlainAppend(e, room(1), 1, 2, nil)) }},
 	{"Agenda", ErrClosed, func(ctx context.Context, e *Engine) error { _, err := e.Agenda(ctx, 1, 1); return err }},
 	{"Append", ErrClosed, func(_ context.Context, e *Engine) error {
 		return e.Append(&Batch{Commands: []Command{PlainAppend(e, room(1), 1, 2, nil)}, Done: func(*Batch) {}})

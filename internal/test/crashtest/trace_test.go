@@ -139,7 +139,7 @@ func Example() {
 7 <... pwrite64 resumed>) = 512
 `))
 	fmt.Println(err)
-	// Output: message 2 was acknowledged before its write returned
+	// Output: STRICT CHECK: message 2 was acknowledged before its write returned
 }
 
 func TestWatcher(t *testing.T) {
