@@ -58,7 +58,7 @@ func TestSeveralAPNsTopics(t *testing.T) {
 	bob.call(route, object{"provider": "apns", "address": "ab", "topic": "com.other"}).fails("bad_request", "com.other", "--apns-topic")
 	s.fails(setPushWithTopic(apns.DeviceOf("com.other")), "bad_request", "com.other", "--apns-topic")
 	provider := wire.PushProvider(parley.APNs)
-	s.fails(&wire.Request{SetPush: &wire.SetPush{Provider: provider}}, "bad_request", "older gateway") // what that one passes on
+	s.fails(&wire.Request{SetPush: &wire.SetPush{Provider: provider}}, "bad_request", "address is empty")
 	s.fails(&wire.Request{SetPush: &wire.SetPush{Provider: provider, Address: "ab", Topic: sellerApp}}, "bad_request", "topic_address")
 	s.fails(&wire.Request{SetPush: &wire.SetPush{Provider: provider, TopicAddress: "ab"}}, "bad_request", "topic_address")
 	s.fails(&wire.Request{SetPush: &wire.SetPush{Topic: sellerApp, TopicAddress: "ab"}}, "bad_request", "provider")
