@@ -36,7 +36,7 @@ func TestUnitRunsTheManualsCluster(t *testing.T) {
 		nodes = append(nodes, startUnit(t, strings.NewReplacer(
 			"0.0.0.0:7400", strings.Replace(peer, "127.0.0.1", "0.0.0.0", 1), // the node must find its own entry
 			"10.0.0.1:7400", peers[0], "10.0.0.2:7400", peers[1], "10.0.0.3:7400", peers[2],
-			"/etc/parley/internal/leader", c.Credentials,
+			"/etc/parley/cluster", c.Credentials,
 			regexp.MustCompile(`s3://\S+`).FindString(config), c.Media,
 		).Replace(config), c.Dir, c.Media))
 	}
