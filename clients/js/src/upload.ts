@@ -171,7 +171,7 @@ export class Upload {
     const { status } = answer;
     const error = (code: ParleyError["code"], more = "") => new ParleyError(code, `upload failed: HTTP ${status}${more}`);
     if (status === 413) return error("too_large");
-    if (status === 429) return error("overloaded");
+    if (status === 429 || (status === 409 && !answer.offset)) return error("overloaded");
     if (status >= 500) return error("unavailable");
     // A body that breaks off behind a proxy gets 400.
     if (status === 408 || status === 400) return new ParleyError("network", "upload timed out");

@@ -1,0 +1,1 @@
+import{Vn as e,Wt as t,ni as r}from"./index-B53dQYGw.js";import{n}from"./Dialog-DcIRK3rh.js";function i({title:i,text:a,choices:o,choose:s,close:c}){return r(n,{title:i,close:c},r(`p`,{className:`lead`},a),r(`div`,null,o.map(n=>r(`button`,{key:n,className:`option`,onClick:()=>{c(),s(n)}},n?t(n):e(`Off`)))))}export{i as t};

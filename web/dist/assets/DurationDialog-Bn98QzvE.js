@@ -1,1 +1,0 @@
-import{Vn as e,Wt as t,ni as r}from"./index-BZhYLhj3.js";import{n}from"./Dialog-B5jRrwaJ.js";function i({title:i,text:a,choices:o,choose:s,close:c}){return r(n,{title:i,close:c},r(`p`,{className:`lead`},a),r(`div`,null,o.map(n=>r(`button`,{key:n,className:`option`,onClick:()=>{c(),s(n)}},n?t(n):e(`Off`)))))}export{i as t};

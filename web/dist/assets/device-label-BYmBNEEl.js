@@ -1,0 +1,1 @@
+import"./index-B53dQYGw.js";function e(e,t){let n=e.slice(0,8);return t.some(t=>t!==e&&t.startsWith(n))?e:n}export{e as t};

@@ -1,1 +1,0 @@
-import"./index-BZhYLhj3.js";function e(e,t){let n=e.slice(0,8);return t.some(t=>t!==e&&t.startsWith(n))?e:n}export{e as t};
